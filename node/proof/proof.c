@@ -57,8 +57,11 @@ void proofs_stop(struct proofs *proofs)
 
 void proofs_wake(struct proofs *proofs)
 {
-	if (proofs)
-		routine_wake(proofs->routine);
+	if (!proofs)
+		return;
+
+	atomic_fetch_add(&proofs->wakes, 1);
+	routine_wake(proofs->routine);
 }
 
 /* ---- Conclusions from the members' records */
@@ -288,11 +291,14 @@ static int64_t take_turn(void *context)
 	int64_t next_ms = LOOK_MS;
 
 	set_flag(proofs, &proofs->is_at_work, true);
+	uint64_t wakes = atomic_load(&proofs->wakes);
 	bool is_due = !is_told_to_stop(proofs) && health_token_identity(node->health) &&
 	              node_token_state(node) == NODE_SERVING &&
 	              directory_level(node->directory) >= PROOF_LEVEL;
 	if (is_due && look(proofs) != ERR_OK)
 		next_ms = RETRY_MS;
+	else if (is_due)
+		atomic_store(&proofs->judged_wakes, wakes);
 	set_flag(proofs, &proofs->is_at_work, false);
 	return next_ms;
 }
@@ -335,6 +341,13 @@ void proofs_destroy(struct proofs *proofs)
 }
 
 /* ---- Functions for request handlers */
+
+/* Returns false if a record may have changed since the thread's last completed turn. A turn that
+ * tests the samples of a new token can take seconds. */
+static bool is_judgement_current(const struct proofs *proofs)
+{
+	return atomic_load(&proofs->judged_wakes) == atomic_load(&proofs->wakes);
+}
 
 /* Reads the records that the members publish about their tokens. It serves requests for which the
  * background thread's last result may be too old. *out is NULL while the cluster keeps no such
@@ -389,6 +402,26 @@ static enum proof confirm_refusal(const struct node *node, uint64_t kinds)
 	return is_confirmed ? PROOF_NOT_MADE : PROOF_PENDING;
 }
 
+/* Returns PROOF_PENDING if newer records than the thread's count this node among the members that
+ * create keys of these `kinds`, and otherwise PROOF_MADE_ELSEWHERE. The former makers may already
+ * leave the keys to this node, and a call fails if all members leave it to others. */
+static enum proof confirm_elsewhere(const struct node *node, uint64_t kinds)
+{
+	struct proof_view *view;
+	if (is_judgement_current(node->proofs) || read_records(node, &view) != ERR_OK || !view)
+		return PROOF_MADE_ELSEWHERE;
+
+	const struct proof_member *self = proof_view_find(view, (uint64_t)node->config->id);
+	enum proof proof = PROOF_MADE_ELSEWHERE;
+	for (size_t kind = 0; self && kind < SAMPLE_KINDS_MAX; kind++)
+		if (kinds & 1ull << kind &&
+		    proof_judge(view, kind).makers & 1u << (self - view->members))
+			proof = PROOF_PENDING;
+
+	proof_view_free(view);
+	return proof;
+}
+
 enum proof proofs_look(struct node *node, const Craton__Object *object)
 {
 	const struct proofs *proofs = node->proofs;
@@ -404,7 +437,7 @@ enum proof proofs_look(struct node *node, const Craton__Object *object)
 	if (atomic_load(&proofs->here) & kinds)
 		return PROOF_MADE_HERE;
 	if (atomic_load(&proofs->elsewhere) & kinds)
-		return PROOF_MADE_ELSEWHERE;
+		return confirm_elsewhere(node, kinds);
 	if (atomic_load(&proofs->nowhere) & kinds)
 		return confirm_refusal(node, kinds);
 	return PROOF_MADE_HERE;
@@ -450,33 +483,26 @@ static Craton__MechanismInfo *read_offers(struct node *node, size_t *count)
 	return list;
 }
 
+/* The library refuses a mechanism that the list lacks, without a request. So the thread's list is
+ * used only while it is current, or if the records cannot be read. */
 Craton__MechanismInfo *proofs_list_offered(struct node *node, size_t *count)
 {
-	Craton__MechanismInfo *list = copy_offers(node->proofs, count);
-	return list ? list : read_offers(node, count);
+	Craton__MechanismInfo *list = NULL;
+	if (is_judgement_current(node->proofs))
+		list = copy_offers(node->proofs, count);
+	if (!list)
+		list = read_offers(node, count);
+	return list ? list : copy_offers(node->proofs, count);
 }
 
-typedef Craton__MechanismInfo *offer_source(struct node *node, size_t *count);
-
-static bool is_offered_by(offer_source *source, struct node *node, CK_MECHANISM_TYPE type,
-                          CK_FLAGS uses)
+bool proofs_offers(struct node *node, CK_MECHANISM_TYPE type, CK_FLAGS uses)
 {
 	size_t count;
 	bool offers = false;
-	Craton__MechanismInfo *list = source(node, &count);
+	Craton__MechanismInfo *list = proofs_list_offered(node, &count);
 	for (size_t i = 0; list && i < count && !offers; i++)
 		offers = list[i].type == type && (list[i].flags & uses);
 
 	free(list);
 	return offers;
-}
-
-/* Returns true if some member's token offers the mechanism `type` for one of the `uses`. It looks
- * first in the background thread's cached list, and then in the members' current records. The
- * cached list alone may be too old: the application may have learned of the mechanism from another
- * member. */
-bool proofs_offers(struct node *node, CK_MECHANISM_TYPE type, CK_FLAGS uses)
-{
-	return is_offered_by(proofs_list_offered, node, type, uses) ||
-	       is_offered_by(read_offers, node, type, uses);
 }

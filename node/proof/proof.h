@@ -48,8 +48,8 @@ enum proof {
 };
 
 /* Returns which members may create a new key of the same kind as `object`. Once the sample keys are
- * tested, the function reads only atomics, except that it confirms PROOF_NOT_MADE in the
- * directory. */
+ * tested, the function reads only atomics, except that it confirms PROOF_NOT_MADE, and a
+ * PROOF_MADE_ELSEWHERE that may be out of date, in the directory. */
 enum proof proofs_look(struct node *node, const Craton__Object *object);
 
 /* Returns true if `object` is a kind of key that other members create and that this node's token is

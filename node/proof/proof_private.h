@@ -18,6 +18,10 @@ struct proofs {
 	/* True once the thread has computed `here`, `elsewhere`, `nowhere` and `foreign`. */
 	atomic_bool has_judged;
 
+	/* The number of calls to proofs_wake, and its value when the thread's last completed turn
+	 * began. The thread's results may be out of date while the two differ. */
+	_Atomic uint64_t wakes, judged_wakes;
+
 	/* True if another member's token is of a different model than this node's. */
 	atomic_bool are_unlike;
 

@@ -3,6 +3,7 @@
 #include "node/reconcile/member.h"
 #include "node/admin/settings.h"
 #include "node/health/health.h"
+#include "node/message.h"
 #include "node/proof/proof.h"
 #include "node/proof/proof_view.h"
 #include "tests/unit/node/asks.h"
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #define OTHER 2
+#define THIRD 3
 #define TEXT(literal) (char *)(uintptr_t)(literal)
 
 static Craton__TokenRecord *read_record(const char *name)
@@ -44,12 +46,12 @@ static void write_record(const char *name, const Craton__TokenRecord *record)
 	free(value);
 }
 
-static void set_member(Craton__MemberStage stage, uint64_t version)
+static void set_member(uint64_t id, Craton__MemberStage stage, uint64_t version)
 {
 	Craton__Member member = CRATON__MEMBER__INIT;
-	member.id = OTHER;
-	member.name = TEXT("b");
-	member.address = TEXT("127.0.0.1:1");
+	member.id = id;
+	member.name = id == OTHER ? TEXT("b") : TEXT("c");
+	member.address = id == OTHER ? TEXT("127.0.0.1:1") : TEXT("127.0.0.1:2");
 	member.learner = true;
 	member.stage = stage;
 	CU_ASSERT_EQUAL(member_write(house.node, &member, version, deadline_in(PATIENCE_MS)),
@@ -95,7 +97,7 @@ static void begin_with_other_member(void)
 	house_renew(&house);
 	begin();
 	test_samples();
-	set_member(CRATON__MEMBER_STAGE__MEMBER_ADMITTED, 0);
+	set_member(OTHER, CRATON__MEMBER_STAGE__MEMBER_ADMITTED, 0);
 }
 
 /* The other member's token is like ours, but has no generic secrets. */
@@ -150,6 +152,33 @@ static void a_later_record_ends_refusals_before_its_samples_are_tested(void)
 	CU_ASSERT_EQUAL(generate_rv(), CKR_OK);
 }
 
+static bool is_generation_listed(CK_MECHANISM_TYPE type)
+{
+	size_t count;
+	bool is_listed = false;
+	Craton__MechanismInfo *list = proofs_list_offered(house.node, &count);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(list);
+
+	for (size_t i = 0; i < count; i++)
+		if (list[i].type == type && list[i].flags & CKF_GENERATE)
+			is_listed = true;
+	free(list);
+	return is_listed;
+}
+
+/* The library answers CKR_MECHANISM_INVALID itself for a mechanism that the list lacks. */
+static void mechanism_list_follows_a_new_token_before_its_samples_are_tested(void)
+{
+	begin_with_other_member();
+	write_record_without_secrets();
+	test_samples();
+	CU_ASSERT_FALSE(is_generation_listed(CKM_GENERIC_SECRET_KEY_GEN));
+
+	write_record_with(CKM_SEED_KEY_GEN);
+	CU_ASSERT_TRUE(is_generation_listed(CKM_GENERIC_SECRET_KEY_GEN));
+	CU_ASSERT_TRUE(is_generation_listed(CKM_SEED_KEY_GEN));
+}
+
 static void restart_node(void)
 {
 	house_stop(&house);
@@ -192,7 +221,8 @@ static void the_record_of_a_removed_member_does_not_count_and_goes(void)
 	test_samples();
 	CU_ASSERT_EQUAL(generate_rv(), CKR_MECHANISM_INVALID);
 	CU_ASSERT_EQUAL_FATAL(members_read(house.node->directory, &members), ERR_OK);
-	set_member(CRATON__MEMBER_STAGE__MEMBER_REMOVED, members_find_id(&members, OTHER)->version);
+	set_member(OTHER, CRATON__MEMBER_STAGE__MEMBER_REMOVED,
+	           members_find_id(&members, OTHER)->version);
 	members_finish(&members);
 	test_samples();
 	CU_ASSERT_EQUAL(generate_rv(), CKR_OK);
@@ -216,6 +246,38 @@ static const Craton__KeySample *find_sample(const Craton__TokenRecord *record, c
 		if (strcmp(sample_kind_name(sample_kind(record->samples[i]->object)), kind) == 0)
 			return record->samples[i];
 	return NULL;
+}
+
+/* The member's token has its own sample of a generic secret, and does not open ours. */
+static void write_record_that_refuses_secrets(const char *name)
+{
+	Craton__TokenRecord *record = read_own_record();
+	uint8_t *mac = find_sample(record, "generic secret")->object->sealed->mac.data;
+	Craton__KeyRefusal *refusal = MESSAGE_APPEND(record, refusals);
+	wire_set_bytes(&refusal->sample, mac, SHA256_SIZE);
+	refusal->rv = CKR_WRAPPED_KEY_INVALID;
+	mac[0] ^= 1;
+
+	write_record(name, record);
+	craton__token_record__free_unpacked(record, NULL);
+}
+
+/* The former makers may reply FAULT_UNABLE by then, and a call ends if all members do. */
+static void node_that_becomes_a_maker_delays_creation_instead_of_leaving_it(void)
+{
+	begin_with_other_member();
+	set_member(THIRD, CRATON__MEMBER_STAGE__MEMBER_ADMITTED, 0);
+	write_record_that_refuses_secrets(SETTING_TOKEN "2");
+	write_record_that_refuses_secrets(SETTING_TOKEN "3");
+	test_samples();
+	CHECK_EQUAL(generate_fault(), CRATON__FAULT__FAULT_UNABLE);
+	proofs_wake(house.node->proofs);
+	CHECK_EQUAL(generate_fault(), CRATON__FAULT__FAULT_UNABLE);
+
+	write_record_with(CKM_SEED_KEY_GEN);
+	CHECK_EQUAL(generate_fault(), CRATON__FAULT__FAULT_BUSY);
+	test_samples();
+	CHECK_EQUAL(generate_rv(), CKR_OK);
 }
 
 static void node_publishes_samples_without_generating_keys(void)
@@ -281,6 +343,8 @@ static void tear_down(void)
 
 TESTS_WITH("node: proofs", NULL, tear_down, SAY(keys_that_no_other_member_could_open_are_refused),
            SAY(a_later_record_ends_refusals_before_its_samples_are_tested),
+           SAY(mechanism_list_follows_a_new_token_before_its_samples_are_tested),
+           SAY(node_that_becomes_a_maker_delays_creation_instead_of_leaving_it),
            SAY(node_publishes_samples_without_generating_keys),
            SAY(later_survey_adds_missing_samples_and_keeps_the_others),
            SAY(slot_is_hardware_only_if_all_records_say_so),
