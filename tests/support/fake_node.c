@@ -115,7 +115,7 @@ static void add_health(struct fake_node *node, struct fake_call *call, Craton__R
 		return;
 	Craton__NodeHealth *health = reply->hello->health = fake_alloc(call, sizeof *health);
 	craton__node_health__init(health);
-	health->state = (char *)(uintptr_t)"serving";
+	health->state = (char *)(uintptr_t)(state.is_starting ? "starting" : "serving");
 	health->in_contact = !state.lacks_lease;
 	health->level_known = state.level_known;
 	health->voters = 3 + state.further_voters;

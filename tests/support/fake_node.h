@@ -38,6 +38,7 @@ struct fake_health {
 	uint32_t level_known;
 	uint32_t further_voters;
 	bool lacks_lease;
+	bool is_starting;
 	bool is_disconnected;  /* from the other voters */
 	bool is_first_release; /* 0.1.0 tells only its index */
 };

@@ -22,6 +22,14 @@ static struct fake_node *nodes[COUNT(names)];
 void fake_offers_reset(void)
 {
 	fake_offers = (struct fake_offers){ .level = RESIDENT_LEVEL };
+	fake_offers_set_starting('\0');
+}
+
+void fake_offers_set_starting(char member)
+{
+	for (size_t i = 0; i < COUNT(names); i++)
+		fake_node_set_health(nodes[i],
+		                     (struct fake_health){ .is_starting = *names[i] == member });
 }
 
 struct fake_offer *fake_offers_add(const char *members, const char *label, uint16_t key)
@@ -109,7 +117,7 @@ static void attach_keys(const char *name, const Craton__KeyAttach *request, Crat
 		reply->fault = CRATON__FAULT__FAULT_NOT_SERVING;
 		return;
 	}
-	if (!require_approval(act, reply))
+	if (*name == fake_offers.member_without_request || !require_approval(act, reply))
 		return;
 
 	Craton__KeyAttachReply *body = REPLY_BODY(reply, KEY_ATTACH, key_attach);
@@ -119,6 +127,7 @@ static void attach_keys(const char *name, const Craton__KeyAttach *request, Crat
 		write_key(&result->reference, key, ID_BYTES);
 		write_key(&result->object, key, ID_BYTES);
 		write_key(&result->identity, key, RESIDENT_IDENTITY_SIZE);
+		result->was_attached = fake_offers.is_attached[key];
 		fake_offers.is_attached[key] = true;
 	}
 }
@@ -213,6 +222,12 @@ static void answer_request(void *name, struct fake_call *call, const Craton__Req
 	fill_reply(name, request, owned);
 	fake_connection_keep(call, owned, free_reply);
 	*reply = *owned;
+
+	char member = *(const char *)name;
+	if (request->body_case == CRATON__REQUEST__BODY_KEY_ATTACH &&
+	    (member == fake_offers.member_without_reply ||
+	     member == fake_offers.member_without_request))
+		fake_connection_cut(call);
 }
 
 void fake_offers_start(void)

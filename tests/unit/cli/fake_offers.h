@@ -36,6 +36,9 @@ extern struct fake_offers {
 	 * when it attaches. */
 	char old_member, stale_member, failing_member;
 
+	/* The member whose reply to an attachment is lost, and the one that loses the request. */
+	char member_without_reply, member_without_request;
+
 	/* The member that does not compare its token with the slot, and the one whose token has
 	 * data objects. */
 	char uncompared_member, member_with_data;
@@ -52,4 +55,8 @@ void fake_offers_start(void);
 
 void fake_offers_stop(void);
 void fake_offers_reset(void);
+
+/* Makes the member say on connecting that it does not serve yet, until the next reset. */
+void fake_offers_set_starting(char member);
+
 struct fake_offer *fake_offers_add(const char *members, const char *label, uint16_t key);

@@ -102,6 +102,58 @@ static void attach_goes_on_with_the_next_member(void)
 	CHECK_SENT("a:1-2 b:1-1 ");
 }
 
+static void lost_reply_attaches_no_second_key_of_the_same_look(void)
+{
+	fake_offers_reset();
+	add_secret("a", "data", 1, 0);
+	add_secret("b", "data", 2, 0);
+	fake_offers.member_without_reply = 'a';
+
+	runner_check("key attach data --slot ca", 0, "data is attached to slot 1. Holders: a\n");
+	CHECK_PRINTED("b does not serve key data");
+	CHECK_SENT("a:1-1 ");
+	CU_ASSERT_FALSE(fake_offers.is_attached[2]);
+}
+
+static void request_that_may_take_effect_later_attaches_no_key_of_the_same_look(void)
+{
+	fake_offers_reset();
+	add_secret("a", "data", 1, 0);
+	add_secret("b", "data", 2, 0);
+	fake_offers.member_without_request = 'a';
+
+	runner_check("key attach data --slot ca", 1, "a has not confirmed the request");
+	CHECK_SENT("a:1-1 ");
+}
+
+static void unproved_key_goes_to_the_next_member_only_if_the_first_did_not_serve(void)
+{
+	fake_offers_reset();
+	add_secret("ab", "data", 1, 0);
+	fake_offers.failing_member = 'a';
+
+	runner_check("key attach data --slot ca", 1, "a has not confirmed the request");
+	CHECK_SENT("a:1-1 ");
+
+	fake_offers_set_starting('a');
+	runner_check("key attach data --slot ca", 0, "data is attached");
+	CHECK_SENT("a:1-1 b:1-1 ");
+}
+
+static void keys_known_to_be_equal_go_to_the_next_member_after_a_lost_reply(void)
+{
+	fake_offers_reset();
+	fake_offers_add("ab", "root", 1);
+	add_secret("ab", "secret", 2, 7);
+	fake_offers_add("a", "single", 3);
+	fake_offers.member_without_reply = 'a';
+
+	runner_check("key attach --all --slot ca", 0, "root is attached");
+	CHECK_PRINTED("secret is attached");
+	CHECK_PRINTED("single is attached");
+	CHECK_SENT("a:1-3 b:1-2 ");
+}
+
 static void attach_ignores_the_list_of_a_member_without_majority(void)
 {
 	fake_offers_reset();
@@ -295,6 +347,10 @@ TESTS_WITH("cli resident", fake_offers_start, fake_offers_stop,
            SAY(attach_asks_the_first_member_and_can_be_repeated),
            SAY(attach_names_each_difference_once_and_again_when_repeated),
            SAY(differences_are_named_before_the_approval), SAY(attach_goes_on_with_the_next_member),
+           SAY(lost_reply_attaches_no_second_key_of_the_same_look),
+           SAY(request_that_may_take_effect_later_attaches_no_key_of_the_same_look),
+           SAY(unproved_key_goes_to_the_next_member_only_if_the_first_did_not_serve),
+           SAY(keys_known_to_be_equal_go_to_the_next_member_after_a_lost_reply),
            SAY(attach_ignores_the_list_of_a_member_without_majority),
            SAY(name_of_different_keys_needs_a_choice),
            SAY(attach_all_leaves_out_namesakes_and_refused_keys),

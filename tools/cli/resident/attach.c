@@ -147,6 +147,17 @@ static ProtobufCBinaryData get_field(const struct key_object *object, CK_ATTRIBU
 	return (ProtobufCBinaryData){ value.size, (uint8_t *)(uintptr_t)value.data };
 }
 
+/* Returns the chosen instances that have the name of `object`, and sets *count. */
+static struct key_instance **find_named(const struct attachment *job,
+                                        const struct key_object *object, size_t *count)
+{
+	const Craton__OfferedKey wanted = { .slot = object->slot,
+		                            .label = get_field(object, CKA_LABEL),
+		                            .key_id = get_field(object, CKA_ID),
+		                            .object_class = key_object_class(object) };
+	return merged_keys_find_name(&job->keys, &wanted, count);
+}
+
 /* Compares the public attributes of a sealed key with those of an offered key of the same name. */
 static bool may_be_same_key(const struct key_object *sealed, const Craton__OfferedKey *offered)
 {
@@ -172,12 +183,8 @@ static enum err note_slot_object(void *context, struct key_object *object,
 	struct bytes identity = key_object_identity(object);
 	(void)complaint;
 
-	const Craton__OfferedKey wanted = { .slot = object->slot,
-		                            .label = get_field(object, CKA_LABEL),
-		                            .key_id = get_field(object, CKA_ID),
-		                            .object_class = key_object_class(object) };
 	size_t count;
-	struct key_instance **named = merged_keys_find_name(&job->keys, &wanted, &count);
+	struct key_instance **named = find_named(job, object, &count);
 
 	for (size_t i = 0; i < count; i++) {
 		struct attach_item *item = &job->items[named[i]->key - job->keys.list];
@@ -235,6 +242,56 @@ static enum err plan_items(struct attachment *job, bool wants_all, struct compla
 	return err;
 }
 
+/* ---- Requests without a result */
+
+/* A key without a known identity is recognised by its name, if the slot had no other such key. */
+static bool is_result_of(const struct attach_item *item, struct bytes identity)
+{
+	struct bytes offered = bytes_of_field(item->instance->facts->identity);
+	if (offered.size)
+		return bytes_equal(identity, offered);
+	return identity.size && !item->has_attached_namesake;
+}
+
+static enum err note_attached_key(void *context, struct key_object *object,
+                                  struct complaint *complaint)
+{
+	struct attachment *job = context;
+	struct bytes identity = key_object_identity(object);
+	(void)complaint;
+
+	size_t count;
+	struct key_instance **named = find_named(job, object, &count);
+
+	for (size_t i = 0; i < count; i++) {
+		struct attach_item *item = &job->items[named[i]->key - job->keys.list];
+		if (item->state != ATTACH_OPEN || !item->is_in_doubt ||
+		    !is_result_of(item, identity))
+			continue;
+
+		item->state = ATTACH_DONE;
+		item->object = object->id;
+		item->identity = hex_format(identity.data, identity.size);
+	}
+	return ERR_OK;
+}
+
+/* Searches the slot for the keys that a member may have attached before it failed. */
+static void resolve_doubts(struct attachment *job)
+{
+	bool has_doubt = false;
+	for (size_t i = 0; i < job->keys.count; i++)
+		has_doubt |= job->items[i].state == ATTACH_OPEN && job->items[i].is_in_doubt;
+	if (!has_doubt)
+		return;
+
+	const CK_ATTRIBUTE resident[] = { CATALOG_RESIDENT_KEYS };
+	const struct catalog_query query = { job->slot, KEY_TEMPLATE(resident), false, 0 };
+	struct complaint why = { "" };
+	if (catalog_walk(&job->catalog, &query, note_attached_key, job, &why) != ERR_OK)
+		fprintf(stderr, "craton: warning: the slot's keys are not known: %s\n", why.text);
+}
+
 /* ---- The command */
 
 static enum err open_slot(struct attachment *job, const struct options *options,
@@ -262,6 +319,7 @@ static enum err attach_keys(struct attachment *job, struct complaint *complaint)
 	struct complaint refusal = { "" };
 	if (attachment_send(job, &refusal) != ERR_OK)
 		command_failed(&refusal);
+	resolve_doubts(job);
 
 	enum err err = attachment_report(job, complaint);
 	if (err != ERR_OK)

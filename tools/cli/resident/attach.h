@@ -32,6 +32,9 @@ struct attach_item {
 	/* True if the slot has another resident key with the same label and id. */
 	bool has_attached_namesake;
 
+	/* True if a member has failed after it may have attached the key. */
+	bool is_in_doubt;
+
 	/* True if a sealed key of the slot seems to be this key, which was then imported. */
 	bool is_imported;
 
@@ -61,8 +64,8 @@ struct attachment {
 };
 
 /* Sends each open key to the first member by name that offers it, and to the next one if that
- * fails. Returns an error only if the cluster has refused a request, so that further ones would be
- * of no use. */
+ * fails. A key in doubt goes to the next member only if that is known to have the same key. Returns
+ * an error only if the cluster has refused a request, so that further ones would be of no use. */
 enum err attachment_send(struct attachment *job, struct complaint *complaint);
 
 /* Makes all members prove the attached keys, and prints the result for each key. Returns an error

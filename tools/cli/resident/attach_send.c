@@ -7,6 +7,7 @@
 #include "common/cryptoki/key/resident_key.h"
 #include "common/messages/bytes.h"
 #include "tools/cli/resident/attach.h"
+#include <string.h>
 
 /* The time that a request gets for each key, in addition to [timeouts] command. A smart card takes
  * seconds for one proof. */
@@ -17,6 +18,12 @@ struct attach_batch {
 	struct attach_item *items[ATTACH_KEYS_MAX];
 	ProtobufCBinaryData references[ATTACH_KEYS_MAX];
 	size_t count;
+
+	/* True if the member was connected, so that it may have received the request. */
+	bool is_sent;
+
+	/* True if the member has said on connecting that it does not serve. */
+	bool was_out_of_service;
 };
 
 /* Returns the first instance of `key` that is not refused, on `member` unless that is NULL. */
@@ -31,6 +38,14 @@ static const struct key_instance *find_usable(const struct merged_key *key,
 	return NULL;
 }
 
+/* Instances without an identity and a check value only look alike. If one member may have attached
+ * such a key, the next one could attach a second key of the same name. */
+static bool may_send(const struct attach_item *item)
+{
+	const Craton__OfferedKey *facts = item->instance->facts;
+	return !item->is_in_doubt || facts->identity.len || facts->check_value.len;
+}
+
 /* Fills the batch from the key `next` on, and returns the key with which the next batch begins. */
 static size_t fill_batch(struct attachment *job, size_t next, struct attach_batch *batch)
 {
@@ -41,7 +56,7 @@ static size_t fill_batch(struct attachment *job, size_t next, struct attach_batc
 		if (!instance)
 			continue;
 
-		if (item->state == ATTACH_OPEN) {
+		if (item->state == ATTACH_OPEN && may_send(item)) {
 			item->instance = instance;
 			batch->items[batch->count] = item;
 			batch->references[batch->count++] = instance->facts->reference;
@@ -72,9 +87,13 @@ static enum err exchange_batch(struct attachment *job, struct attach_batch *batc
 
 	struct admin_connection connection;
 	enum err err = admin_connect(admin, batch->member->member, &connection, complaint);
-	if (err == ERR_OK)
+	if (err == ERR_OK) {
+		const Craton__NodeHealth *health = connection.hello->hello->health;
+		batch->is_sent = true;
+		batch->was_out_of_service = health && strcmp(health->state, "serving") != 0;
 		err = admin_exchange(&connection, request, admin->config.command_ms, out,
 		                     complaint);
+	}
 	*codes = connection.codes;
 	admin_disconnect(&connection);
 	return err;
@@ -99,7 +118,35 @@ static void take_result(const Craton__KeyAttachReply *reply, struct attach_item 
 	}
 
 	item->identity = hex_format(result->identity.data, result->identity.len);
-	item->state = result->was_attached ? ATTACH_DONE_EARLIER : ATTACH_DONE;
+	item->state = ATTACH_DONE;
+	if (result->was_attached && !item->is_in_doubt)
+		item->state = ATTACH_DONE_EARLIER;
+}
+
+/* Returns true if the keys of a failed request may be attached, now or once its log entry is
+ * committed. */
+static bool may_take_effect(const struct attach_batch *batch, const struct reply_codes *codes)
+{
+	if (codes->fault == CRATON__FAULT__FAULT_NONE)
+		return batch->is_sent && codes->rv == CKR_OK;
+
+	/* A node also gives this fault if it stops while it waits for the commit. */
+	if (codes->fault == CRATON__FAULT__FAULT_NOT_SERVING)
+		return !batch->was_out_of_service;
+	return codes->fault == CRATON__FAULT__FAULT_NO_MAJORITY;
+}
+
+static void note_doubt(const struct attach_batch *batch)
+{
+	for (size_t i = 0; i < batch->count; i++) {
+		batch->items[i]->is_in_doubt = true;
+		complain(
+			&batch->items[i]->failure, ERR_BUSY,
+			"%s has not confirmed the request, which may still take effect. If `craton "
+			"key list` lacks the key, repeat this command; --member chooses another "
+		        "member",
+			batch->member->name);
+	}
 }
 
 static enum err note_act(struct attachment *job, const struct attach_batch *batch, uint32_t act,
@@ -127,6 +174,8 @@ static enum err send_batch(struct attachment *job, struct attach_batch *batch,
 		return ERR_REFUSED;
 	if (codes.rv == CKR_DEVICE_MEMORY || codes.rv == CKR_SLOT_ID_INVALID)
 		return key_explain(codes.rv, complaint, "%s: cannot attach", batch->member->name);
+	if (err != ERR_OK && may_take_effect(batch, &codes))
+		note_doubt(batch);
 	if (err != ERR_OK)
 		return ERR_BUSY;
 
