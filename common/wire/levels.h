@@ -251,3 +251,7 @@
 /* From this cluster level (format version) on, the cluster stores the setting `layout`, and members
  * publish their second tokens and offers, for the host that may replace them. */
 #define LAYOUT_LEVEL 6
+
+/* From this cluster level (format version) on, revocations and an administrator's settings count as
+ * changes that a backup should contain, and votes do not (store/cluster/backup_mark.h). */
+#define BACKUP_CHANGES_LEVEL 6

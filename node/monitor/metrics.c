@@ -366,8 +366,7 @@ static void write_directory(struct exposition *to, const struct overview *overvi
 		write_gauge(to, "backup_lag_seconds",
 		            status_measure_backup_lag_ms(overview->status, overview->view.wall_ms) /
 		                    1000,
-		            "Age of the oldest change to a key, slot or PIN that is in no backup; "
-		            "0: none.");
+		            "Age of the oldest change that is in no backup; 0: none.");
 	write_gauge(to, "backup_needed", !standalone_needs_no_backup(&overview->view),
 	            "0 on a standalone server that stores only the records of resident keys.");
 }

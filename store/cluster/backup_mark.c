@@ -1,5 +1,6 @@
 #include "store/cluster/backup_mark.h"
 #include "common/base/array.h"
+#include "store/cluster/cluster_setting.h"
 #include "store/parts.h"
 #include <string.h>
 
@@ -103,38 +104,62 @@ static enum err note_backup(struct directory *directory, uint64_t index)
 	return write_mark(directory, &mark);
 }
 
-/* Updates the record of what the latest backup lacks (the backup mark) after `event` was applied.
- * Every kind of event counts as a change that a backup should contain, except for changes of
- * settings and the kinds in `without_keys`. So a kind that is added later counts as a change by
- * default. */
+/* Returns true for an administrator's setting. The other settings are the nodes' own records, and
+ * reports about spare tokens, backups and checks. */
+static bool is_administrators_setting(const Craton__Event *event)
+{
+	const char *name = event->setting_changed->name;
+	enum cluster_setting_id id;
+
+	/* A node also records meanings by itself, and its event then has no source. */
+	if (strcmp(name, SETTING_MEANINGS) == 0)
+		return event->source != NULL;
+	return strcmp(name, SETTING_OLD_TICKETS) == 0 || cluster_setting_find(name, &id);
+}
+
+/* Returns true if `event` is a change that a backup should contain. A kind of event that is added
+ * later counts as a change by default. */
+static bool is_change(const struct directory *directory, const Craton__Event *event)
+{
+	bool has_revised_kinds = directory->level >= BACKUP_CHANGES_LEVEL;
+
+	switch (event->change_case) {
+	case CRATON__EVENT__CHANGE_LOGIN_FAILED:
+	case CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED:
+	case CRATON__EVENT__CHANGE_SLOT_UNLOCKED:
+	case CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED:
+	case CRATON__EVENT__CHANGE_MEMBER_CHANGED:
+	case CRATON__EVENT__CHANGE_USAGE_COUNTED:
+	case CRATON__EVENT__CHANGE_TICK:
+	case CRATON__EVENT__CHANGE_RENEWAL_CHANGED:
+		return false;
+
+	/* A restore ends all requests for approval. */
+	case CRATON__EVENT__CHANGE_APPROVAL_VOTED:
+	case CRATON__EVENT__CHANGE_ACT_BEGUN:
+		return !has_revised_kinds;
+
+	/* Restoring an earlier backup makes the revoked certificates valid again. */
+	case CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED:
+	case CRATON__EVENT__CHANGE_MEMBER_REPLACED:
+		return has_revised_kinds;
+
+	case CRATON__EVENT__CHANGE_SETTING_CHANGED:
+		return has_revised_kinds && is_administrators_setting(event);
+	default:
+		return true;
+	}
+}
+
 enum err backup_mark_note_event(struct directory *directory, const Craton__Event *event)
 {
-	static const Craton__Event__ChangeCase without_keys[] = {
-		CRATON__EVENT__CHANGE_LOGIN_FAILED,
-		CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED,
-		CRATON__EVENT__CHANGE_SLOT_UNLOCKED,
-		CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED,
-		CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED,
-		CRATON__EVENT__CHANGE_MEMBER_CHANGED,
-		CRATON__EVENT__CHANGE_MEMBER_REPLACED,
-		CRATON__EVENT__CHANGE_USAGE_COUNTED,
-		CRATON__EVENT__CHANGE_TICK,
-		CRATON__EVENT__CHANGE_RENEWAL_CHANGED,
-	};
-
 	if (directory->level < BACKUP_MARK_LEVEL)
 		return ERR_OK;
 
-	if (event->change_case == CRATON__EVENT__CHANGE_SETTING_CHANGED) {
-		if (strcmp(event->setting_changed->name, SETTING_BACKUP) != 0)
-			return ERR_OK;
+	if (event->change_case == CRATON__EVENT__CHANGE_SETTING_CHANGED &&
+	    strcmp(event->setting_changed->name, SETTING_BACKUP) == 0)
 		return note_backup(directory, event->setting_changed->backup_index);
-	}
-
-	for (size_t i = 0; i < COUNT(without_keys); i++)
-		if (event->change_case == without_keys[i])
-			return ERR_OK;
-	return note_change(directory);
+	return is_change(directory, event) ? note_change(directory) : ERR_OK;
 }
 
 enum err directory_backup_mark(struct directory *directory, struct backup_mark *out)

@@ -1,9 +1,10 @@
 /* The backup mark records up to which log index the cluster's latest backup goes, and whether
  * changes came after it. Monitoring uses it to warn about changes that are in no backup.
  *
- * A *change* here is an event that affects an object, a slot or a PIN. Counts of key uses, wrong
- * PINs, settings, members and certificates are not changes. Any kind of event that
- * backup_mark_note_event does not exempt counts as a change. The mark is kept once the cluster's
+ * A *change* here is an event that affects an object, a slot, a PIN, an approver, a revocation or
+ * an administrator's setting. Votes, counts of key uses, wrong PINs, members, spare tokens, issued
+ * certificates and the nodes' own records are not changes. Below BACKUP_CHANGES_LEVEL, votes count
+ * and revocations and settings do not, as in release 0.5.0. The mark is kept once the cluster's
  * level (the version of its formats) has reached BACKUP_MARK_LEVEL, and is all zero before.
  *
  * `craton backup save` reports the backup's index when the file is complete. For craton 0.2.0 and
@@ -24,7 +25,7 @@ struct backup_mark {
 	 * no backup is recorded. */
 	uint64_t backup_index;
 
-	/* The log index of the last change to an object, a slot or a PIN. The upgrade to the format
+	/* The log index of the last change that a backup should contain. The upgrade to the format
 	 * version BACKUP_MARK_LEVEL counts as a change if the cluster has ever had a slot. */
 	uint64_t change_index;
 
@@ -46,7 +47,7 @@ enum err directory_backup_mark(struct directory *directory, struct backup_mark *
 enum err backup_mark_begin(struct directory *directory);
 
 /* Updates the backup mark (the record of how far the latest backup goes in the log) after `event`
- * was applied with OUTCOME_DONE. A change to an object, a slot or a PIN advances `change_index`.
+ * was applied with OUTCOME_DONE. A change that a backup should contain advances `change_index`.
  * The report of a finished backup advances `backup_index`. */
 enum err backup_mark_note_event(struct directory *directory, const Craton__Event *event);
 

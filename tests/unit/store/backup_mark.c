@@ -1,10 +1,12 @@
 /* Which objects and changes the latest backup has. */
 #include "store/cluster/backup_mark.h"
+#include "common/base/array.h"
 #include "store/object/history.h"
 #include "store/parts.h"
+#include "store/slot/old_tickets.h"
 #include "store/transfer/refounding.h"
 #include "tests/check.h"
-#include "tests/unit/store/world.h"
+#include "tests/unit/store/approvers.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -184,6 +186,75 @@ static void only_objects_slots_and_pins_count_as_changes(void)
 	world_end(&world);
 }
 
+/* Returns true if the last event in the cluster with approvers has counted as a change. */
+static bool has_last_event_counted(void)
+{
+	struct backup_mark mark;
+	CU_ASSERT_EQUAL_FATAL(directory_backup_mark(cluster.directory, &mark), ERR_OK);
+	return mark.change_index == cluster.index;
+}
+
+static void check_approval_counts(const char *level, bool counts)
+{
+	char words[] = "export the domain keys";
+	Craton__ActBegun act = CRATON__ACT_BEGUN__INIT;
+	act.words = words;
+	cluster_renew();
+	CHECK_EQUAL(world_setting(&cluster, SETTING_LEVEL, level), OUTCOME_DONE);
+
+	CHECK_EQUAL(cluster_send(ALICE, EVENT_WITH(ACT_BEGUN, act_begun, &act)), OUTCOME_WAITS);
+	CU_ASSERT_FALSE(has_last_event_counted());
+	CHECK_EQUAL(cluster_vote(BOB, cluster_waiting), OUTCOME_DONE);
+	CHECK_EQUAL(has_last_event_counted(), counts);
+	CHECK_EQUAL(cluster_send(ALICE, EVENT_WITH(ACT_BEGUN, act_begun, &act)), OUTCOME_DONE);
+	CHECK_EQUAL(has_last_event_counted(), counts);
+
+	CHECK_EQUAL(cluster_remove_slot(ALICE, 1), OUTCOME_WAITS);
+	CHECK_EQUAL(cluster_vote(BOB, cluster_waiting), OUTCOME_DONE);
+	CHECK_EQUAL(cluster_remove_slot(ALICE, 1), OUTCOME_DONE);
+	CU_ASSERT_TRUE(has_last_event_counted());
+	cluster_end();
+}
+
+static void votes_count_as_changes_only_below_level_6(void)
+{
+	check_approval_counts("5", true);
+	check_approval_counts("6", false);
+}
+
+static void check_revocation_and_settings_count(const char *level, bool counts)
+{
+	static const char *const settings[][2] = {
+		{ "keep-destroyed", "7d" },
+		{ SETTING_OLD_TICKETS, OLD_TICKETS_REFUSED },
+		{ SETTING_MEANINGS, "" },
+	};
+	cluster_renew();
+	CHECK_EQUAL(cluster_set(ALICE, "approvals", "off"), OUTCOME_WAITS);
+	CHECK_EQUAL(cluster_vote(BOB, cluster_waiting), OUTCOME_DONE);
+	CHECK_EQUAL(cluster_set(ALICE, "approvals", "off"), OUTCOME_DONE);
+	CHECK_EQUAL(world_setting(&cluster, SETTING_LEVEL, level), OUTCOME_DONE);
+
+	CHECK_EQUAL(cluster_revoke(ALICE, (struct holder){ "client:web", 9 }), OUTCOME_DONE);
+	CHECK_EQUAL(has_last_event_counted(), counts);
+	for (size_t i = 0; i < COUNT(settings); i++) {
+		CHECK_EQUAL(cluster_set(ALICE, settings[i][0], settings[i][1]), OUTCOME_DONE);
+		CHECK_EQUAL(has_last_event_counted(), counts);
+	}
+
+	CHECK_EQUAL(world_setting(&cluster, SETTING_MEANINGS, ""), OUTCOME_DONE);
+	CU_ASSERT_FALSE(has_last_event_counted());
+	CHECK_EQUAL(cluster_set(ALICE, SETTING_VERIFIED, ""), OUTCOME_DONE);
+	CU_ASSERT_FALSE(has_last_event_counted());
+	cluster_end();
+}
+
+static void revocations_and_settings_count_as_changes_from_level_6(void)
+{
+	check_revocation_and_settings_count("5", false);
+	check_revocation_and_settings_count("6", true);
+}
+
 static void backup_that_raced_leaves_the_time_of_the_first_change_after_it(void)
 {
 	begin_at_level("4");
@@ -261,6 +332,8 @@ TESTS("store backup mark", SAY(object_is_compared_by_its_creation_and_last_chang
       SAY(index_stays_within_the_gate_and_the_log_and_never_goes_back),
       SAY(undelete_counts_as_a_change_of_what_the_backup_has),
       SAY(only_objects_slots_and_pins_count_as_changes),
+      SAY(votes_count_as_changes_only_below_level_6),
+      SAY(revocations_and_settings_count_as_changes_from_level_6),
       SAY(backup_that_raced_leaves_the_time_of_the_first_change_after_it),
       SAY(pruned_requests_do_not_understate_the_age),
       SAY(recovery_keeps_the_mark_and_a_restored_directory_is_in_its_backup),

@@ -1,6 +1,7 @@
 /* The event that replaces a member, and the hosts that its approval covers. */
 #include "store/cluster/replacement.h"
 #include "common/messages/bytes.h"
+#include "store/cluster/backup_mark.h"
 #include "store/cluster/certificates.h"
 #include "store/level.h"
 #include "tests/check.h"
@@ -256,8 +257,27 @@ static void replacement_without_votes_approves_no_host(void)
 	CU_ASSERT_FALSE(try_host());
 }
 
+static bool is_replacement_a_change(const char *level)
+{
+	struct backup_mark mark;
+	prepare_cluster();
+	CHECK_EQUAL(world_setting(&cluster, SETTING_LEVEL, level), OUTCOME_DONE);
+	approve_change();
+	CHECK_EQUAL(send_change(), OUTCOME_DONE);
+
+	CHECK_EQUAL(directory_backup_mark(cluster.directory, &mark), ERR_OK);
+	return mark.change_index == cluster.index;
+}
+
+static void replacement_needs_a_new_backup_from_level_6(void)
+{
+	CU_ASSERT_FALSE(is_replacement_a_change("5"));
+	CU_ASSERT_TRUE(is_replacement_a_change("6"));
+}
+
 TESTS_WITH("store: replacement", NULL, cluster_end, SAY(one_act_removes_revokes_and_invites),
            SAY(each_other_parameter_needs_other_votes),
            SAY(event_cannot_do_more_than_its_words_say), SAY(approval_admits_only_the_named_host),
            SAY(replacement_without_votes_approves_no_host),
-           SAY(replacement_must_revoke_the_whole_name), SAY(malformed_host_gets_no_act))
+           SAY(replacement_must_revoke_the_whole_name), SAY(malformed_host_gets_no_act),
+           SAY(replacement_needs_a_new_backup_from_level_6))

@@ -26,15 +26,15 @@ enum err old_states_keep(const char *folder, const char *next, uint64_t era,
 enum err old_states_retire(const char *folder, uint64_t era, struct complaint *complaint);
 
 /* Compares each state that `join --again` has set aside with the state that was converted. Prints a
- * warning for each that has further changes of keys, slots or PINs, or that cannot be compared, and
- * returns their number. Their paths are appended to `lines`, unless that is NULL. Call it as the
- * node's user. The node may be running. */
+ * warning for each that has further changes (store/cluster/backup_mark.h), or that cannot be
+ * compared, and returns their number. Their paths are appended to `lines`, unless that is NULL.
+ * Call it as the node's user. The node may be running. */
 size_t old_states_warn(const struct node_config *config, struct buf *lines);
 
 /* Returns true if `folder` is among the states that old_states_warn examines. */
 bool old_states_is_own(const struct node_config *config, const char *folder);
 
-/* Sets *is_ahead if the state in `folder` has changes of keys, slots or PINs that were not in the
+/* Sets *is_ahead if the state in `folder` has changes that were not in the
  * state that was `converted`. It writes temporary files to `folder`, so no node may be using it. */
 enum err old_states_compare(const struct node_config *config, const char *folder,
                             const struct former_domain *converted, bool *is_ahead,
@@ -44,7 +44,7 @@ enum err old_states_compare(const struct node_config *config, const char *folder
  * and adds them to the list "old_states" of json_result(). */
 void old_states_show(const struct node_config *config);
 
-/* The position of the last change of a key, slot or PIN in an old state. */
+/* The position of the last change in an old state. */
 struct last_change {
 	uint64_t era, index;
 
