@@ -9,6 +9,13 @@ static unsigned compare_module(const struct uri *uri, const char *path)
 	return uri_compare(uri, &(struct uri_target){ .module_path = path });
 }
 
+/* A URI that an earlier release has printed still names the same key. */
+static bool names_earlier_release(const struct uri *uri)
+{
+	const CK_VERSION *named = &uri->library_version;
+	return named->major * 256 + named->minor < CRATON_MAJOR * 256 + CRATON_MINOR;
+}
+
 static unsigned compare_product(const struct uri *uri, const struct options *options)
 {
 	const struct uri_target product = {
@@ -29,8 +36,14 @@ static unsigned compare_product(const struct uri *uri, const struct options *opt
 	    (uri->present & URI_KEY_SELECTORS))
 		set &= ~URI_BIT(URI_SLOT_DESCRIPTION);
 
+	if (names_earlier_release(uri))
+		set &= ~URI_BIT(URI_LIBRARY_VERSION);
+
+	/* p11-kit's proxy shows the slot too. Its file is a link to p11-kit's library. */
 	char path[PATH_MAX];
-	unsigned of_module = compare_module(uri, LIBRARY_NAME);
+	unsigned of_module = compare_module(uri, LIBRARY_NAME) &
+	                     compare_module(uri, "p11-kit-proxy.so") &
+	                     compare_module(uri, "libp11-kit.so");
 	if (of_module)
 		of_module &= compare_module(uri, key_module_find(options->module, path));
 	return set | of_module;
