@@ -16,9 +16,13 @@ static void report_key(struct checkup *checkup, const char *node, const char *ke
 	const char *name = strrchr(folder.text, '/');
 	bool is_usual = name && strcmp(name, "/craton-authority") == 0;
 
-	/* Root may have no SSH key, and the operator may be unable to read the folder. */
+	/* Root may have no SSH key, and the operator may be unable to read the folder. After a
+	 * restore, the folder is an older copy, which must neither be deleted nor replace the one
+	 * in use. */
 	struct path remedy = path_format(
-		"from your own account on that host, move it to the administrator's machine: "
+		"if that is your copy for a disaster, only detach its disk. If the administrator's "
+		"machine has the authority's folder already, delete this key. Otherwise move it "
+		"there, from your own account on that host: "
 		"`copy=$(mktemp -d) && sudo cp -rL %s $copy && sudo chown -R $USER $copy && "
 		"scp -r $copy/* HOST: && sudo rm -r $copy %s`",
 		shell_word_quote(folder.text).text,
