@@ -167,10 +167,10 @@ static enum err accept_tls_with_code(struct tls *tls, deadline_ms deadline, stru
 	if (err != ERR_REFUSED)
 		return err;
 	return complain(complaint, err,
-	                "a caller expects a certificate here. If the cluster has this host as a "
-	                "member already, use `craton member replace`. "
-	                "`craton member add` must run without --fingerprint, and through a node of "
-	                "this release");
+	                "a caller expects a certificate here. That is normal if this host takes a "
+	                "member's place, until `craton member replace` has run. Otherwise, run "
+	                "`craton member add` without --fingerprint, and through a node of this "
+	                "release");
 }
 
 static enum err begin_tls(const struct introducer *introducer, bool is_server, const char *name,

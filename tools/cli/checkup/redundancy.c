@@ -79,7 +79,8 @@ static void check_sharing_is_known(struct checkup *checkup, const struct sharing
 	if (sharing->unknown)
 		checkup_add_line(
 			checkup, CHECKUP_WARNING,
-			"upgrade each node of an older release, and repeat `craton checkup`",
+			"bring back each of those nodes and its second token, or upgrade it if it "
+			"runs an older release; then repeat `craton checkup`",
 			"it is not known which hosts or second tokens fail together, "
 			"because they are not reported by %s",
 			sharing_name_members(checkup->view, sharing->unknown).text);
