@@ -22,7 +22,7 @@ RULE(FINDING_LEFT_BEHIND, "member_left_behind", WARNING, OUT,
 	"the member that reports one instead: `craton certificate revoke node:NAME`")
 RULE(FINDING_REMOVED, "member_removed", WARNING, OUT | TRAIT_NOT_DEV,
 	"was removed from the cluster",
-	"take [member $N] out of $F")
+	"take [member $N] out of $F, unless a node of that name will join again")
 RULE(FINDING_REVOKED, "member_revoked", WARNING, OUT | TRAIT_CLAUSE,
 	"its certificate is revoked, so the other nodes refuse it",
 	"run `craton member replace $N`, or give it up with `craton member remove $N`")

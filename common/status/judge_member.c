@@ -90,7 +90,9 @@ static void add_with_reason(const struct judging *judging, enum finding_id id,
 static bool has_damaged_state(const struct view_member *member)
 {
 	const Craton__Status *status = member->answer.status;
-	return *member->vitals.texts[VITAL_STATE_DAMAGE] || (status && status->is_partial);
+	const Craton__NodeHealth *health = member->answer.health;
+	return *member->vitals.texts[VITAL_STATE_DAMAGE] || (status && status->is_partial) ||
+	       (health && health->has_damaged_state);
 }
 
 static void judge_state(const struct judging *judging, const struct view_member *member)

@@ -2,6 +2,7 @@
 #include "common/wire/levels.h"
 #include "common/base/log/log_history.h"
 #include "node/admin/admin_private.h"
+#include "node/holders.h"
 #include "common/status/view.h"
 #include "store/cluster/members.h"
 #include <stdlib.h>
@@ -89,6 +90,18 @@ static void count_tokens(struct node *node, const struct consensus_status *statu
 	members_finish(&records);
 }
 
+static bool is_second_token_out(struct node *node)
+{
+	if (!node->config->resident.module)
+		return false;
+
+	const struct holder_view *view = holders_borrow(node->holders);
+	const struct holder *self = holder_view_find(view, (uint64_t)node->config->id);
+	bool is_out = self && *self->holdings->trouble;
+	holders_return(node->holders, view);
+	return is_out;
+}
+
 bool diagnosis_add_health(struct node *node, const struct client *client,
                           const Craton__Hello *hello, Craton__HelloReply *reply)
 {
@@ -113,6 +126,8 @@ bool diagnosis_add_health(struct node *node, const struct client *client,
 		health->disk_stall_ms = consensus_get_disk_stall_ms(node->consensus);
 	health->wall_ms = clock_wall_ms();
 	health->is_witness = node->config->is_witness;
+	health->has_damaged_state = *damage_get_disk(&node->damage).unrepaired.text != '\0';
+	health->is_second_token_out = is_second_token_out(node);
 
 	consensus_status(node->consensus, &status);
 	count_voters(node, &status, health);

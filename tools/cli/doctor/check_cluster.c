@@ -90,6 +90,29 @@ struct member_check {
 	struct doctor_finding *line; /* the line of the check "member" */
 };
 
+/* Only an administrator learns which file is damaged, and so whether the node can repair it. */
+static void report_damage(const struct member_check *check, const struct cluster_finding *finding)
+{
+	struct doctor_finding *line = findings_add(&check->doctor->findings, "majority",
+	                                           check->exam->member.name);
+
+	finding_set(line, check->exam->health->is_suspended ? FINDING_ERROR : FINDING_WARNING, "%s",
+	            finding->text);
+	finding_advise(line, "An administrator sees the file and the remedy in `craton status`.");
+}
+
+static void check_second_token(struct doctor *doctor, const struct member_exam *exam)
+{
+	if (!exam_is_member(exam) || !exam->health || !exam->health->is_second_token_out)
+		return;
+
+	struct doctor_finding *line = findings_add(&doctor->findings, "tokens", exam->member.name);
+	finding_set(line, FINDING_WARNING,
+	            "cannot use its second token, so the resident keys in it work only if another "
+	            "member holds them");
+	finding_advise(line, "An administrator sees the cause and the keys in `craton status`.");
+}
+
 static void take_member_finding(void *context, const struct cluster_finding *finding)
 {
 	const struct member_check *check = context;
@@ -111,6 +134,9 @@ static void take_member_finding(void *context, const struct cluster_finding *fin
 	case FINDING_ISOLATED:
 		copy_finding(finding, FINDING_ERROR,
 		             findings_add(findings, "majority", check->exam->member.name));
+		break;
+	case FINDING_STATE_DAMAGED:
+		report_damage(check, finding);
 		break;
 	case FINDING_CERTIFICATE_EXPIRING:
 		copy_finding(finding, FINDING_WARNING,
@@ -141,6 +167,37 @@ static void check_member(struct doctor *doctor, const struct cluster_view *view,
 		describe_serving(exam, line);
 	status_judge_member(view, &view->members[index], take_member_finding,
 	                    &(struct member_check){ doctor, exam, line });
+	check_second_token(doctor, exam);
+}
+
+/* A process learns the other members only from one that its craton.conf names. */
+static void check_named_members(struct doctor *doctor, const struct cluster_view *view)
+{
+	const struct member_exam *named = NULL, *learned = NULL;
+	size_t named_count = 0;
+
+	for (size_t i = 0; i < doctor->exam_count; i++) {
+		const struct member_exam *exam = &doctor->exams[i];
+		if (view->members[i].is_witness || view_is_removed(&view->members[i]))
+			continue;
+
+		if (!exam->is_learned) {
+			named = exam;
+			named_count++;
+		} else if (exam_is_member(exam) && !learned) {
+			learned = exam;
+		}
+	}
+	if (named_count != 1 || !learned)
+		return;
+
+	struct doctor_finding *line = findings_add(&doctor->findings, "failover", "");
+	finding_set(line, FINDING_WARNING,
+	            "the settings name only member %s, so a process that starts while %s is down "
+	            "reaches no other",
+	            named->member.name, named->member.name);
+	finding_advise(line, "Add [member %s] with `address = %s` to %s.", learned->member.name,
+	               learned->member.address_text, doctor->config.file);
 }
 
 /* ---- the majority */
@@ -273,6 +330,8 @@ static void check_view(struct doctor *doctor, const struct cluster_view *view)
 	}
 	if (!first)
 		return;
+
+	check_named_members(doctor, view);
 	if (view->informed) {
 		check_majority(doctor, view);
 		if (view->witnesses)
