@@ -3,7 +3,7 @@ import os
 import select
 import signal
 
-from clusters import Trouble, until
+from clusters import Trouble, until, write
 from ttlv import ITEM_NOT_FOUND, INVALID_FIELD, act, aes_attributes, locate, must_equal, must_refuse, named, read_material, register_key, request
 from world import begin, passed
 
@@ -200,8 +200,20 @@ def check_ended_logins(world, server, uid, value):
     passed("no Locate is empty while the slot's logins are ended 20 times")
 
 
+def check_changed_pin(world, server, uid):
+    world.admin("slot", "pin", "craton", "--reset", environment={"CRATON_NEW_PIN": "another-pin"})
+    waiting = [begin_request(server, locate(named("key"))) for _ in range(12)]  # more than the wrong PINs that lock a client out
+    until("the log has the refusal", lambda: "the PIN is wrong" in server.log())
+
+    write(server.path("pin"), "another-pin\n")
+    for kmip in waiting:
+        must_equal(end_request(kmip).all("UniqueIdentifier"), [uid], "Locate")
+    passed("after a change of the PIN, requests wait until the file has the new one")
+
+
 def logins(world):
     world.found()
     server = world.add_server(settings=IMPATIENT)
     uid, value = add_key(server, "key")
     check_ended_logins(world, server, uid, value)
+    check_changed_pin(world, server, uid)

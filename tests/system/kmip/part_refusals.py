@@ -120,6 +120,7 @@ def check_lowered_rights(database):
 def check_pins(world, database):
     path = database.server.path("pin")
     world.admin("slot", "pin", "db", "--reset", environment={"CRATON_NEW_PIN": "another-pin"})
+    must(database.is_get_closed(), "Get has a reply, although the PIN is wrong")  # after the wait for a new PIN file
     for _ in range(3):  # more requests than the wrong PINs that lock a client out
         database.check_refused("the PIN is wrong")
     os.remove(path)

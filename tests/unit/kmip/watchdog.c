@@ -1,8 +1,10 @@
 /* A request waits only for a cause that can end without an administrator. */
+#include "common/base/write/draft.h"
 #include "tests/unit/kmip/client.h"
 #include "tools/kmip/service/service_private.h"
 #include <limits.h>
 #include <poll.h>
+#include <unistd.h>
 
 #define HOUR_MS 3600000
 
@@ -68,6 +70,80 @@ static void wrong_pin_ends_a_request_only_with_a_majority(void)
 	CHECK_EQUAL(client.waits, 0);
 }
 
+static char pin_file[32];
+
+static void write_pin(const char *pin)
+{
+	CHECK_EQUAL(file_write(pin_file, pin, strlen(pin), 0600), ERR_OK);
+}
+
+static void correct_pin(void)
+{
+	write_pin(FAKE_PIN);
+}
+
+static void ignore_hang_up(void *context, const char *cause)
+{
+	(void)context;
+	(void)cause;
+}
+
+/* Only the session of client_send is a connection. The other one is an operator's command. */
+static void start_with_outdated_pin_file(void)
+{
+	client_start();
+	CREATE_KEY("", 1);
+	service_session_set_connection(client_session_at(0), 1, ignore_hang_up);
+
+	strcpy(pin_file, "/tmp/craton-kmip-pin-XXXXXX");
+	close(mkstemp(pin_file));
+	write_pin("outdated-pin");
+	fake_settings.pin_file = pin_file;
+	fake.is_logged_in = false;
+	fake.logins = 0;
+}
+
+static void request_waits_for_a_new_pin_file(void)
+{
+	start_with_outdated_pin_file();
+	CHECK_REPLY(LOCATE, "", "closed");
+	CHECK_EQUAL(client.waits, CLIENT_WAITS_MAX);
+	CHECK_EQUAL(fake.logins, 1);
+
+	unlink(pin_file);
+	client.on_wait = correct_pin;
+	CHECK_REPLY(LOCATE, "", ID(1));
+	CHECK_EQUAL(fake.logins, 2);
+	unlink(pin_file);
+}
+
+static void wait_for_a_pin_file_ends_and_begins_again_with_a_new_refusal(void)
+{
+	start_with_outdated_pin_file();
+	CHECK_REPLY(LOCATE, "", "closed");
+
+	struct service *service = client_session_at(0)->service;
+	service->pin_file_deadline -= HOUR_MS;
+	CHECK_REPLY(LOCATE, "", "closed");
+	CHECK_EQUAL(client.waits, 0);
+	CHECK_EQUAL(fake.logins, 1);
+
+	/* The session now stands for a new connection. */
+	atomic_store(&client_session_at(0)->watched.is_abandoned, false);
+	fake.pin_generation++;
+	client.on_wait = correct_pin;
+	CHECK_REPLY(LOCATE, "", ID(1));
+	unlink(pin_file);
+}
+
+static void command_does_not_wait_for_a_pin_file(void)
+{
+	start_with_outdated_pin_file();
+	CU_ASSERT_STRING_EQUAL(client_send_to_other(OPERATION_LOCATE, ""), "closed");
+	CHECK_EQUAL(client.waits, 0);
+	unlink(pin_file);
+}
+
 static struct service_diagnosis report_serving(void)
 {
 	return (struct service_diagnosis){ .state = SERVICE_CLUSTER_SERVES };
@@ -106,4 +182,7 @@ TESTS_WITH("watchdog", NULL, client_stop, SAY(failures_count_only_while_the_clus
            SAY(slow_call_ends_only_at_a_refusal), SAY(timeout_after_an_outage_is_repeated),
            SAY(refusal_spares_idle_and_newer_requests),
            SAY(wrong_pin_ends_a_request_only_with_a_majority),
+           SAY(request_waits_for_a_new_pin_file),
+           SAY(wait_for_a_pin_file_ends_and_begins_again_with_a_new_refusal),
+           SAY(command_does_not_wait_for_a_pin_file),
            SAY(unreadable_object_ends_a_list_without_a_reply))

@@ -43,8 +43,8 @@ struct service {
 	 * that the login was interrupted. */
 	atomic_uint login_count;
 
-	/* True while a thread logs in. Only the thread that has set it may use `wrong_pin`
-	 * and `next_login_ms`. */
+	/* True while a thread logs in. Only the thread that has set it may use `wrong_pin`,
+	 * `next_login_ms` and `pin_file_deadline`. */
 	atomic_bool is_logging_in;
 
 	/* The last PIN that the slot rejected. It is not tried again until the slot's PINs
@@ -54,6 +54,10 @@ struct service {
 	/* The earliest time for the next login after the slot has reported a locked PIN, on the
 	 * clock of clock_ms. */
 	int64_t next_login_ms;
+
+	/* The time until which requests wait for a new PIN file. It is set whenever the slot
+	 * refuses a PIN, and not when `wrong_pin` holds one back. */
+	deadline_ms pin_file_deadline;
 
 	/* The rate limiters for four log lines: a request waits for memory, the slot refuses a
 	 * request, a login fails, and an object's record is invalid. */

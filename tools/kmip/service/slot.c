@@ -9,6 +9,9 @@
 
 #define LOGIN_PAUSE_MS 5000 /* while the PIN is locked; each try leaves an audit record */
 
+/* The time that an operator has to correct the PIN file after the slot has refused its PIN. */
+#define PIN_FILE_WAIT_MS 60000
+
 /* ---- sessions and the login */
 
 static CK_RV open_keeper(struct service *service)
@@ -94,6 +97,8 @@ static CK_RV send_pin(struct service *service, const struct key_slot *slot,
 
 	if (login.rv == CKR_PIN_LOCKED)
 		service->next_login_ms = deadline_in(LOGIN_PAUSE_MS);
+	if (login.outcome == PIN_OUTCOME_REFUSED)
+		service->pin_file_deadline = deadline_in(PIN_FILE_WAIT_MS);
 	return login.rv;
 }
 
@@ -153,6 +158,18 @@ static enum err confirm_refusal(struct service_session *session, struct complain
 	return ERR_CLOSED;
 }
 
+/* Returns true if a client's request waits for a new PIN after the failed login `err`. The file may
+ * be missing or empty while it is replaced. A PIN from another source cannot change. */
+static bool may_await_pin_file(const struct service_session *session, enum err err)
+{
+	const struct service *service = session->service;
+	if (err != ERR_CONFIG && err != ERR_NOT_FOUND)
+		return false;
+
+	return session->hang_up && service->settings->pin_file &&
+	       !deadline_passed(service->pin_file_deadline);
+}
+
 /* One thread logs in for all. */
 static void restore_login(struct service_session *session)
 {
@@ -163,10 +180,12 @@ static void restore_login(struct service_session *session)
 	enum err err = log_in(session, &complaint);
 	if (err == ERR_CONFIG || err == ERR_REFUSED)
 		err = confirm_refusal(session, &complaint);
+
+	bool awaits_pin_file = may_await_pin_file(session, err);
 	atomic_store(&session->service->is_logging_in, false);
 
 	/* A lockout ends by itself. */
-	if (err == ERR_BUSY)
+	if (err == ERR_BUSY || awaits_pin_file)
 		report_login_failure(session->service, &complaint);
 	else if (err != ERR_OK && err != ERR_CLOSED)
 		watchdog_abandon(session, &complaint);
