@@ -99,6 +99,12 @@ static const char *encode_items(const char *text, struct buf *out)
 {
 	for (text += strspn(text, " "); *text && *text != '}'; text += strspn(text, " ")) {
 		size_t size = strcspn(text, ":={");
+		if (*text == '0') {
+			text = encode_value(text + size, (uint32_t)strtoul(text, NULL, 16),
+			                    TTLV_TEXT, out);
+			continue;
+		}
+
 		const struct field *field = *text == '[' ? NULL : find_field(text, size, 0);
 		text = field ? encode_value(text + size, field->tag,
 		                            field->type ? field->type : TTLV_BYTES, out)

@@ -6,7 +6,8 @@
  * A field has its name from protocol.h. [NAME] or [NAME/INDEX] is an attribute. `:N` gives a type
  * other than the standard's. A text or a byte string stands as it is, with _ for a blank and %XX
  * for any byte. #N is the identifier of the fake slot's Nth object. A date is in seconds from now,
- * if it begins with a sign; one within a minute of now is printed as +0. */
+ * if it begins with a sign; one within a minute of now is printed as +0. In a request, a
+ * tag such as 0x540001 can stand for a name. Its usual type is text. */
 #pragma once
 #include "tools/kmip/service/message/ttlv.h"
 

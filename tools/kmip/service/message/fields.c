@@ -263,8 +263,11 @@ static const struct permitted_field usage_check_fields[] = {
 	{ 0 },
 };
 
+/* The standard has no Object Type in Get, or in the other requests for one object. But release
+ * 0.4.0 accepted it, so object_load compares it with the object's. */
 static const struct permitted_field get_fields[] = {
 	{ TAG_UNIQUE_IDENTIFIER, OCCURS_ONCE, NULL },
+	{ TAG_OBJECT_TYPE, OCCURS_ONCE, NULL },
 	{ TAG_KEY_FORMAT, OCCURS_ONCE, NULL },
 	{ TAG_KEY_WRAP_TYPE, OCCURS_ONCE, NULL },
 	{ TAG_KEY_COMPRESSION_TYPE, OCCURS_ONCE, NULL },
@@ -274,18 +277,21 @@ static const struct permitted_field get_fields[] = {
 
 static const struct permitted_field get_attributes_fields[] = {
 	{ TAG_UNIQUE_IDENTIFIER, OCCURS_ONCE, NULL },
+	{ TAG_OBJECT_TYPE, OCCURS_ONCE, NULL },
 	{ TAG_ATTRIBUTE_NAME, OCCURS_OFTEN, NULL },
 	{ 0 },
 };
 
 static const struct permitted_field set_attribute_fields[] = {
 	{ TAG_UNIQUE_IDENTIFIER, OCCURS_ONCE, NULL },
+	{ TAG_OBJECT_TYPE, OCCURS_ONCE, NULL },
 	{ TAG_ATTRIBUTE, OCCURS_ONCE, attribute_fields },
 	{ 0 },
 };
 
 static const struct permitted_field delete_attribute_fields[] = {
 	{ TAG_UNIQUE_IDENTIFIER, OCCURS_ONCE, NULL },
+	{ TAG_OBJECT_TYPE, OCCURS_ONCE, NULL },
 	{ TAG_ATTRIBUTE_NAME, OCCURS_ONCE, NULL },
 	{ TAG_ATTRIBUTE_INDEX, OCCURS_ONCE, NULL },
 	{ 0 },
@@ -293,11 +299,13 @@ static const struct permitted_field delete_attribute_fields[] = {
 
 static const struct permitted_field identifier_fields[] = {
 	{ TAG_UNIQUE_IDENTIFIER, OCCURS_ONCE, NULL },
+	{ TAG_OBJECT_TYPE, OCCURS_ONCE, NULL },
 	{ 0 },
 };
 
 static const struct permitted_field revoke_fields[] = {
 	{ TAG_UNIQUE_IDENTIFIER, OCCURS_ONCE, NULL },
+	{ TAG_OBJECT_TYPE, OCCURS_ONCE, NULL },
 	{ TAG_REVOCATION_REASON, OCCURS_ONCE, revocation_fields },
 	{ TAG_COMPROMISE_OCCURRENCE_DATE, OCCURS_ONCE, NULL },
 	{ 0 },
@@ -305,6 +313,7 @@ static const struct permitted_field revoke_fields[] = {
 
 static const struct permitted_field cipher_fields[] = {
 	{ TAG_UNIQUE_IDENTIFIER, OCCURS_ONCE, NULL },
+	{ TAG_OBJECT_TYPE, OCCURS_ONCE, NULL },
 	{ TAG_PARAMETERS, OCCURS_ONCE, parameter_fields },
 	{ TAG_DATA, OCCURS_ONCE, NULL },
 	{ TAG_CORRELATION_VALUE, OCCURS_ONCE, NULL },
@@ -426,16 +435,19 @@ static bool check_types(struct ttlv item, struct complaint *refusal)
 	return true;
 }
 
-/* Neither a vendor's field in the envelope nor an empty template can select an object. */
-static bool is_harmless(struct ttlv parent, struct ttlv field)
+/* In a search, a vendor's field may be a filter. An empty template selects no object.
+ *
+ * Records have vendors' tags of their own. A skipped field never becomes one of those, because the
+ * operations take only the names and values of attributes into a record. */
+static bool is_harmless(struct ttlv parent, struct ttlv field, bool is_search)
 {
 	if (field.tag >> 16 == VENDOR_TAG_PREFIX)
-		return parent.tag == TAG_REQUEST_HEADER || parent.tag == TAG_MESSAGE_EXTENSION;
+		return !is_search || parent.tag == TAG_MESSAGE_EXTENSION;
 
 	return field.tag == TAG_TEMPLATE_ATTRIBUTE && !field.value.size;
 }
 
-static bool check_structure(struct ttlv parent, const struct permitted_field *list,
+static bool check_structure(struct ttlv parent, const struct permitted_field *list, bool is_search,
                             struct complaint *refusal)
 {
 	struct ttlv seen[PERMITTED_FIELDS_MAX] = { { 0 } };
@@ -450,7 +462,7 @@ static bool check_structure(struct ttlv parent, const struct permitted_field *li
 		while (row->tag && row->tag != field.tag)
 			row++;
 
-		if (!row->tag && is_harmless(parent, field))
+		if (!row->tag && is_harmless(parent, field, is_search))
 			continue;
 		if (!row->tag)
 			return refuse_field(field, "is not supported in this place", refusal);
@@ -462,7 +474,7 @@ static bool check_structure(struct ttlv parent, const struct permitted_field *li
 			return refuse_field(field, "contradicts an earlier field", refusal);
 		*earlier = field;
 
-		if (row->inner && !check_structure(field, row->inner, refusal))
+		if (row->inner && !check_structure(field, row->inner, is_search, refusal))
 			return false;
 	}
 
@@ -472,16 +484,21 @@ static bool check_structure(struct ttlv parent, const struct permitted_field *li
 bool fields_check_message(struct ttlv message, struct complaint *refusal)
 {
 	return check_types(ttlv_find(message, TAG_REQUEST_HEADER), refusal) &&
-	       check_structure(message, message_fields, refusal);
+	       check_structure(message, message_fields, false, refusal);
 }
 
 bool fields_check_item(struct ttlv item, struct complaint *refusal)
 {
-	if (!check_types(item, refusal) || !check_structure(item, item_fields, refusal))
+	if (!check_types(item, refusal))
 		return false;
 
 	int64_t operation = ttlv_find_number(item, TAG_OPERATION, 0);
+	bool is_search = operation == OPERATION_LOCATE;
+	if (!check_structure(item, item_fields, is_search, refusal))
+		return false;
+
+	struct ttlv payload = ttlv_find(item, TAG_REQUEST_PAYLOAD);
 	const struct permitted_field *list = find_payload_fields((enum operation_number)operation);
 
-	return !list || check_structure(ttlv_find(item, TAG_REQUEST_PAYLOAD), list, refusal);
+	return !list || check_structure(payload, list, is_search, refusal);
 }

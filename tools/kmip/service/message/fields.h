@@ -3,7 +3,8 @@
  * An operation looks up the fields that it knows, and would not notice another one. But a skipped
  * field, such as a filter in an unusual place, can turn a request into a different one. So every
  * structure has a list of its permitted fields, and any other field is refused. A field is listed
- * only if the service obeys it, refuses it by itself, or can ignore it without harm. */
+ * only if the service obeys it, refuses it by itself, or can ignore it without harm. A vendor's
+ * field is skipped, except in Locate. */
 #pragma once
 #include "common/base/err.h"
 #include "tools/kmip/service/message/ttlv.h"

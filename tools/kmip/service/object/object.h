@@ -169,7 +169,8 @@ enum reason object_find_namesake(struct batch_item *call, const struct kmip_obje
 
 /* Reads the object that the request refers to into `out`. The object is
  * named by the Unique Identifier in the request's payload, or else by the batch's ID
- * Placeholder. */
+ * Placeholder. Returns REASON_INVALID_FIELD if the payload has another Object Type. A payload
+ * with an Object Type leaves the value to managed_type_require_value. */
 enum reason object_load(struct batch_item *call, bool wants_value, struct kmip_object *out);
 
 /* Adds the attributes that are computed and not stored, such as State, to object->attributes for a

@@ -348,7 +348,8 @@ enum reason object_find_by_id(struct batch_item *call, struct bytes text, bool w
 	return confirm_absence(call, reason);
 }
 
-enum reason object_load(struct batch_item *call, bool wants_value, struct kmip_object *out)
+static enum reason find_requested(struct batch_item *call, bool wants_value,
+                                  struct kmip_object *out)
 {
 	struct ttlv given = ttlv_find(call->payload, TAG_UNIQUE_IDENTIFIER);
 	if (given.type)
@@ -360,6 +361,21 @@ enum reason object_load(struct batch_item *call, bool wants_value, struct kmip_o
 			"the request has no Unique Identifier, and the ID Placeholder is empty");
 
 	return object_find_by_id(call, view_id(call->placeholder), wants_value, out);
+}
+
+enum reason object_load(struct batch_item *call, bool wants_value, struct kmip_object *out)
+{
+	/* The audit trail would count the reading of a value even if the type is then refused. */
+	struct ttlv type = ttlv_find(call->payload, TAG_OBJECT_TYPE);
+	enum reason reason = find_requested(call, wants_value && !type.type, out);
+	if (reason)
+		return reason;
+
+	if (type.type && ttlv_get_number(type, 0) != object_get_type(out))
+		return call_fail(call, REASON_INVALID_FIELD,
+		                 "the object does not have the request's Object Type");
+
+	return REASON_NONE;
 }
 
 /* ---- computed attributes */
