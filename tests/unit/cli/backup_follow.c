@@ -6,11 +6,15 @@
 #include "tests/unit/cli/fake_backups.h"
 #include "tests/unit/cli/runner.h"
 #include "tools/cli/backup/backup_folder.h"
+#include "tools/cli/backup/backup_watch.h"
 #include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define FOLLOW_MS 15000
+#define LONG_FOLLOW_MS 100000
 #define LONG_WRITE_MS 35000
 
 static struct backup_node *const a = &backup_nodes[0], *const b = &backup_nodes[1];
@@ -22,10 +26,31 @@ static _Thread_local struct sync_fault {
 	unsigned count;
 } sync_fault;
 
+/* These numbers of the next files are damaged: as they reach the disk, and after their check. */
+static _Thread_local unsigned write_faults, decay_faults;
+
+static void damage_file(int fd, unsigned *count)
+{
+	struct stat status;
+	if (!*count || fstat(fd, &status) != 0 || !S_ISREG(status.st_mode))
+		return;
+
+	--*count;
+	CHECK_EQUAL(pwrite(fd, "damaged bytes", 13, status.st_size / 2), 13);
+}
+
+int __wrap_fdatasync(int fd);
+int __wrap_fdatasync(int fd)
+{
+	damage_file(fd, &write_faults);
+	return 0;
+}
+
 int __wrap_fsync(int fd);
 int __wrap_fsync(int fd)
 {
 	struct stat status;
+	damage_file(fd, &decay_faults);
 	if (!sync_fault.count || fstat(fd, &status) != 0 ||
 	    (status.st_mode & S_IFMT) != sync_fault.type)
 		return 0;
@@ -61,7 +86,7 @@ int __wrap_unlink(const char *path)
 
 static void begin_case(void)
 {
-	rename_faults = unlink_faults = 0;
+	rename_faults = unlink_faults = write_faults = decay_faults = 0;
 	fake_backups_stop();
 	runner_enter_folder();
 	CHECK_EQUAL(mkdir("saved", 0700), 0);
@@ -325,6 +350,143 @@ static void thinning_keeps_the_only_sound_backup(void)
 	}
 }
 
+/* ---- the latest backup */
+
+/* Returns the number of the follower's backups, and sets *newest. */
+static size_t list_followed(struct path *newest)
+{
+	glob_t found = { .gl_pathc = 0 };
+	size_t count = glob("saved/*-follow.backup", 0, NULL, &found) == 0 ? found.gl_pathc : 0;
+	*newest = path_format("%s", count ? found.gl_pathv[count - 1] : "");
+	globfree(&found);
+	return count;
+}
+
+static void cut_every_backup(void)
+{
+	struct path newest;
+	list_followed(&newest);
+	CHECK_EQUAL(truncate(newest.text, 5000), 0);
+}
+
+static void cut_first_backup(void)
+{
+	if (a->begun + b->begun == 1)
+		cut_every_backup();
+}
+
+static void touch_backup(void)
+{
+	struct path newest;
+	list_followed(&newest);
+	CHECK_EQUAL(utimensat(AT_FDCWD, newest.text, (struct timespec[2]){ { 1, 0 }, { 1, 0 } }, 0),
+	            0);
+}
+
+static void follow_with_clock(void (*after_backup)(void), int64_t time_ms, const char *expected)
+{
+	a->has_clock = b->has_clock = true;
+	a->after_backup = b->after_backup = after_backup;
+	a->follow_until = b->follow_until = deadline_in(time_ms);
+	runner_check("backup follow saved -c conf >reported", 1, expected);
+}
+
+static void check_one_sound_backup(unsigned begun)
+{
+	struct path newest;
+	CHECK_EQUAL(a->begun + b->begun, begun);
+	CHECK_EQUAL(list_followed(&newest), 1);
+	runner_check(path_format("backup verify %s", newest.text).text, 0, "undamaged");
+}
+
+static void altered_latest_backup_is_replaced_at_once(void)
+{
+	begin_case();
+	follow_with_clock(cut_first_backup, FOLLOW_MS, "the latest backup is lost");
+	check_one_sound_backup(2);
+}
+
+static void damage_without_a_sign_is_found_by_reading_again(void)
+{
+	begin_case();
+	decay_faults = 1;
+	follow_with_clock(NULL, LONG_FOLLOW_MS, "was altered");
+	check_one_sound_backup(2);
+}
+
+static void touched_backup_is_not_replaced(void)
+{
+	begin_case();
+	follow_with_clock(touch_backup, LONG_FOLLOW_MS, "craton cluster upgrade");
+	check_one_sound_backup(1);
+}
+
+static void backup_that_reaches_the_disk_damaged_is_neither_kept_nor_recorded(void)
+{
+	begin_case();
+	write_faults = UINT_MAX;
+	runner_check("backup save saved/one -c conf", 1, "was altered");
+	follow_cluster("was altered");
+
+	check_saved(false);
+	CU_ASSERT_STRING_EQUAL(runner_list("saved/*"), "");
+}
+
+static void damage_to_every_backup_neither_fills_the_folder_nor_costs_a_sound_one(void)
+{
+	struct path newest;
+	begin_case();
+	struct path sound = save_old_backup(0, "-follow");
+	follow_with_clock(cut_every_backup, LONG_FOLLOW_MS, "the latest backup is lost");
+
+	CU_ASSERT_TRUE(a->begun + b->begun > 3 && a->begun + b->begun < 12);
+	CHECK_EQUAL(list_followed(&newest), 2);
+	CU_ASSERT_TRUE(path_exists(sound));
+}
+
+/* Watches a backup, finds it away, and then begins with a successor. Returns true if it stays. */
+static bool is_lost_backup_kept(bool is_damaged, uint64_t next_era)
+{
+	struct backup_watch watch = { .losses = 0 };
+	Craton__BackupHead head = CRATON__BACKUP_HEAD__INIT;
+	head.taken_ms = FAKE_BACKUP_TAKEN_MS;
+	begin_case();
+	struct path first = save_old_backup(0, "-follow");
+	backup_watch_begin(&watch, first.text, &head);
+
+	CHECK_EQUAL(rename(first.text, "saved/away"), 0);
+	CHECK_EQUAL(backup_watch_check(&watch, NULL), ERR_IO);
+	CHECK_EQUAL(rename("saved/away", first.text), 0);
+	if (is_damaged)
+		flip_late_bit(first);
+
+	head.era = next_era;
+	backup_watch_begin(&watch, save_old_backup(1, "-follow").text, &head);
+	return path_exists(first);
+}
+
+static void lost_backup_is_removed_only_if_damaged_and_of_the_same_era(void)
+{
+	CU_ASSERT_FALSE(is_lost_backup_kept(true, 0));
+	CU_ASSERT_TRUE(is_lost_backup_kept(false, 0));
+	CU_ASSERT_TRUE(is_lost_backup_kept(true, 1));
+}
+
+static void other_file_system_without_the_backup_is_refused(void)
+{
+	struct backup_watch watch = { .losses = 0 };
+	const Craton__BackupHead head = CRATON__BACKUP_HEAD__INIT;
+	begin_case();
+	backup_watch_begin(&watch, save_old_backup(0, "-follow").text, &head);
+
+	watch.folder_device++;
+	CHECK_EQUAL(backup_watch_check_mount(&watch, "saved", NULL), ERR_OK);
+	CHECK_EQUAL(unlink(watch.path.text), 0);
+	CHECK_EQUAL(backup_watch_check_mount(&watch, "saved", NULL), ERR_CONFIG);
+	watch.folder_device--;
+	CHECK_EQUAL(backup_watch_check_mount(&watch, "saved", NULL), ERR_OK);
+}
+
 static void tear_down(void)
 {
 	fake_backups_stop();
@@ -345,4 +507,11 @@ TESTS_WITH("cli: backup follow", NULL, tear_down,
            SAY(unchecked_backup_is_the_last_choice_and_displaces_none),
            SAY(follower_thins_only_after_a_checked_backup),
            SAY(rotted_backup_does_not_count_in_rotation), SAY(thinning_keeps_the_only_sound_backup),
+           SAY(altered_latest_backup_is_replaced_at_once),
+           SAY(damage_without_a_sign_is_found_by_reading_again),
+           SAY(touched_backup_is_not_replaced),
+           SAY(backup_that_reaches_the_disk_damaged_is_neither_kept_nor_recorded),
+           SAY(damage_to_every_backup_neither_fills_the_folder_nor_costs_a_sound_one),
+           SAY(lost_backup_is_removed_only_if_damaged_and_of_the_same_era),
+           SAY(other_file_system_without_the_backup_is_refused),
            SAY(last_member_gets_time_although_it_stalls))

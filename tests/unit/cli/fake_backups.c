@@ -49,7 +49,7 @@ void fake_backups_take(struct backup_node *node)
 	head.node = (char *)(uintptr_t)node->name;
 	head.cluster = (ProtobufCBinaryData){ ID_SIZE, (uint8_t *)(uintptr_t)cluster.bytes };
 	head.domain = (ProtobufCBinaryData){ sizeof domain, (uint8_t *)(uintptr_t)domain };
-	head.taken_ms = FAKE_BACKUP_TAKEN_MS;
+	head.taken_ms = node->has_clock ? clock_wall_ms() : FAKE_BACKUP_TAKEN_MS;
 	head.objects = OBJECTS;
 	head.slots = 1;
 	head.is_checked = node->checks_rows;
@@ -170,6 +170,8 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 		node->ended++;
 		node->noted_ms = request->backup_end->taken_ms;
 		node->id = (struct id){ { 0 } };
+		if (node->after_backup && request->backup_end->is_complete)
+			node->after_backup();
 		reply->body_case = CRATON__REPLY__BODY_DONE;
 		reply->done = fake_alloc(call, sizeof *reply->done);
 		craton__done__init(reply->done);

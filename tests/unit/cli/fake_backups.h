@@ -31,6 +31,10 @@ extern struct backup_node {
 	bool is_stalled;
 	uint64_t objects_written;
 
+	/* Unless it is NULL, the node calls this when it records a backup. */
+	void (*after_backup)(void);
+
+	bool has_clock;      /* Its backups have the present time, not FAKE_BACKUP_TAKEN_MS. */
 	bool checks_rows;    /* Its release is later than 0.5.0. */
 	bool finds_damage;   /* It gives up each backup at the end of the writing. */
 	bool is_taken;       /* The test has prepared `data`. */

@@ -7,9 +7,11 @@
 #include "common/wire/levels.h"
 #include "tools/cli/member/member.h"
 #include "tools/cli/print.h"
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define TEXT_SIZE 160
 #define SIZE_TEXT_SIZE 32
@@ -96,11 +98,23 @@ static enum err take(struct backup_contents *contents, const Craton__BackupRecor
 	return ERR_OK;
 }
 
+/* The kernel keeps the pages that are not on the disk yet. A failure is ignored. */
+static void drop_cached_pages(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	if (fd < 0)
+		return;
+
+	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+	close(fd);
+}
+
 enum err backup_contents_read(const char *path, struct progress *progress,
                               struct backup_contents *out, struct complaint *complaint)
 {
 	const Craton__BackupRecord *record = NULL;
 	*out = (struct backup_contents){ .reader = NULL };
+	drop_cached_pages(path);
 	enum err err = backup_reader_open(path, &out->reader, complaint);
 	if (err != ERR_OK)
 		return err;

@@ -42,9 +42,9 @@ struct backup_contents {
 };
 
 /*
- * Reads and checks the whole backup at `path`. Returns the errors of backup_reader_open and
- * backup_reader_next, or ERR_DAMAGED if an object's slot is missing. The caller calls
- * backup_contents_release also after an error.
+ * Reads and checks the whole backup at `path`, from the disk and not from the page cache. Returns
+ * the errors of backup_reader_open and backup_reader_next, or ERR_DAMAGED if an object's slot is
+ * missing. The caller calls backup_contents_release also after an error.
  */
 enum err backup_contents_read(const char *path, struct progress *progress,
                               struct backup_contents *out, struct complaint *complaint);

@@ -258,7 +258,7 @@ static enum err fetch_pieces(struct backup_fetch *fetch, struct complaint *compl
 		              fetch->file->size >> 20, fetch->size >> 20,
 		              fetch->connection.member->name);
 	}
-	return err;
+	return err == ERR_OK ? backup_file_flush(fetch->file, complaint) : err;
 }
 
 enum err backup_fetch_read(struct backup_fetch *fetch, struct backup_contents *contents,

@@ -188,6 +188,11 @@ enum err backup_file_add(struct backup_file *file, const void *data, size_t size
 	return ERR_OK;
 }
 
+enum err backup_file_flush(struct backup_file *file, struct complaint *complaint)
+{
+	return fdatasync(file->fd) == 0 ? ERR_OK : fail(file, "write", complaint);
+}
+
 enum err backup_file_complete(struct backup_file *file, struct complaint *complaint)
 {
 	const struct file_options options = { FILE_ACCESS(0600, FILE_TRY_OWNER),

@@ -63,6 +63,10 @@ enum err backup_file_reserve(struct backup_file *file, uint64_t size, struct com
 enum err backup_file_add(struct backup_file *file, const void *data, size_t size,
                          struct complaint *complaint);
 
+/* Writes the partial file to the disk, so that a check reads the disk's copy. The errors are those
+ * of backup_file_add. */
+enum err backup_file_flush(struct backup_file *file, struct complaint *complaint);
+
 /* Syncs the partial file, renames it to file->path and closes it. After an error it stays open. */
 enum err backup_file_complete(struct backup_file *file, struct complaint *complaint);
 

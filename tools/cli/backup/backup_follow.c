@@ -1,9 +1,11 @@
 #include "common/base/log/reminder.h"
 #include "tools/cli/backup/backup_fetch.h"
 #include "tools/cli/backup/backup_folder.h"
+#include "tools/cli/backup/backup_watch.h"
 #include "common/wire/levels.h"
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define UNFINISHED_NAME "craton-follow"
@@ -24,17 +26,22 @@ struct follower {
 	struct backup_plan plan;
 	struct backup_file file; /* the last backup */
 	int held_fd;             /* the last backup, which mark_as_followed has locked, or -1 */
+	struct backup_watch watch;
 	struct reminder reminder;
 	/* a log gets only the first backup after the start or an error; a terminal gets all */
 	bool is_quiet;
 };
 
-static void report_error(struct follower *follower, const struct complaint *complaint)
+static void print_error(struct follower *follower, const struct complaint *complaint)
 {
-	if (!reminder_is_due(&follower->reminder, complaint->text))
-		return;
 	fprintf(stderr, "craton: %s; still following\n", complaint->text);
 	follower->is_quiet = false;
+}
+
+static void report_error(struct follower *follower, const struct complaint *complaint)
+{
+	if (reminder_is_due(&follower->reminder, complaint->text))
+		print_error(follower, complaint);
 }
 
 /* The lock shows `cratond standalone --restore` that this folder's server still runs. The folder's
@@ -58,7 +65,9 @@ static enum err save_file(struct follower *follower, struct backup_fetch *fetch,
 	struct backup_file *file = &follower->file;
 	char path[PATH_MAX];
 	snprintf(path, sizeof path, "%s/" UNFINISHED_NAME, follower->folder);
-	enum err err = backup_file_open(path, false, file, complaint);
+	enum err err = backup_watch_check_mount(&follower->watch, follower->folder, complaint);
+	if (err == ERR_OK)
+		err = backup_file_open(path, false, file, complaint);
 	if (err != ERR_OK)
 		return err;
 	file->is_begun = false; /* its contents are outdated */
@@ -74,6 +83,7 @@ static enum err save_file(struct follower *follower, struct backup_fetch *fetch,
 	}
 
 	mark_as_followed(follower);
+	backup_watch_begin(&follower->watch, file->path, contents->head);
 	if (json_result_is_wanted())
 		json_print(backup_contents_to_json(file->path, contents));
 	else if (!follower->is_quiet)
@@ -123,6 +133,18 @@ static enum err attempt_backup(struct follower *follower, struct complaint *comp
 	return err;
 }
 
+static void check_latest_backup(struct follower *follower)
+{
+	struct complaint why = { "" };
+	if (backup_watch_check(&follower->watch, &why) == ERR_OK)
+		return;
+
+	print_error(follower, &why);
+
+	deadline_ms due = deadline_in(backup_watch_choose_pause_ms(&follower->watch));
+	follower->plan.due = MIN(follower->plan.due, due);
+}
+
 static enum err act_on_status(struct follower *follower, const Craton__Status *status,
                               struct complaint *complaint)
 {
@@ -136,8 +158,8 @@ static enum err act_on_status(struct follower *follower, const Craton__Status *s
 		                "the cluster does not report its changes yet: upgrade every node, "
 		                "then run `craton cluster upgrade`. "
 		                "Until then, use `craton backup save`");
-	if (access(follower->file.path, F_OK) != 0)
-		follower->plan.due = 0;
+
+	check_latest_backup(follower);
 	return backup_plan_is_due(&follower->plan, status->era, status->change_index, clock_ms())
 	               ? attempt_backup(follower, complaint)
 	               : ERR_OK;
