@@ -17,6 +17,8 @@ static const struct setting_type types[] = {
 	{ SETTING_APPROVER, APPROVALS_LEVEL, &craton__approver__descriptor, &cluster_set },
 	{ SETTING_ANSWERS, AGREEMENT_LEVEL, &craton__member_answers__descriptor, &cluster_set },
 	{ SETTING_BACKUP, BACKUP_LEVEL, NULL, &backup_save },
+	{ SETTING_BACKUP_FAILURE, BACKUP_FAILURE_LEVEL, &craton__backup_failure__descriptor,
+	  &cluster_set },
 	{ SETTING_CERTIFICATE, CERTIFICATES_LEVEL, &craton__certificate_info__descriptor,
 	  &cluster_set },
 	{ SETTING_DUTY, LEVEL_FIRST, NULL, &member_set },

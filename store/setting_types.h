@@ -51,6 +51,10 @@
  * backup_mark (store/cluster/backup_mark.h), each as a u64. */
 #define SETTING_BACKUP_MARK "backup-mark"
 
+/* A prefix, followed by a hash that identifies a backup job (node/admin/backup_failures.h), in
+ * decimal. The value is a BackupFailure message, or empty after the job has saved a backup. */
+#define SETTING_BACKUP_FAILURE "backup-failure."
+
 /* The clients that recently ran `craton backup follow` (node/admin/followers.h), newest first. Each
  * entry is a u64 hash of the client and its host, followed by the u64 time of the last audit record
  * about that client's use of the command. */

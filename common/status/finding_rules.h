@@ -405,6 +405,12 @@ RULE(FINDING_BACKUP_OLD, "backup_old", WARNING, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 RULE(FINDING_BACKUP_BEHIND, "backup_behind", WARNING, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"a change of $1 ago is in no backup",
 	SAVE_BACKUP "; if a service takes them, see its log")
+RULE(FINDING_FOLLOWER_FAILING, "backup_failing", WARNING, TRAIT_CLAUSE,
+	"the backup follower ($1 on $2) has no current backup, and reports \"$3\"",
+	"remove the cause on that host; the follower retries by itself. Until then, " SAVE_BACKUP)
+RULE(FINDING_NIGHTLY_FAILING, "backup_failing", WARNING, TRAIT_CLAUSE,
+	"the nightly backup ($1 on $2) has failed, and reports \"$3\"",
+	"remove the cause on that host, and run `systemctl start craton-backup` there")
 RULE(FINDING_SPARE_MISSING, "spare_missing", NOTE, TRAIT_NOT_DEV,
 	"has no spare token: if the tokens of all nodes are lost, so is every key, backups "
 	"included",

@@ -141,6 +141,14 @@ static void judge_backups(const struct judging *judging, const Craton__Status *f
 	if (standalone_needs_no_backup(judging->view))
 		return;
 
+	for (size_t i = 0; i < facts->n_backup_failures; i++) {
+		const Craton__BackupFailure *failure = facts->backup_failures[i];
+		enum finding_id id = failure->is_follower ? FINDING_FOLLOWER_FAILING
+		                                          : FINDING_NIGHTLY_FAILING;
+		judge_report(judging, id, CLUSTER,
+		             DETAILS(failure->client, failure->host, failure->cause));
+	}
+
 	if (facts->domain_replaced_ms && !facts->backup_ms)
 		judge_report(judging, FINDING_BACKUP_OLD_DOMAIN, CLUSTER,
 		             DETAILS(status_format_date(facts->domain_replaced_ms).text));

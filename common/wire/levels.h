@@ -255,3 +255,7 @@
 /* From this cluster level (format version) on, revocations and an administrator's settings count as
  * changes that a backup should contain, and votes do not (store/cluster/backup_mark.h). */
 #define BACKUP_CHANGES_LEVEL 6
+
+/* From this cluster level (format version) on, the directory records the failures that backup jobs
+ * report (node/admin/backup_failures.h). */
+#define BACKUP_FAILURE_LEVEL 6

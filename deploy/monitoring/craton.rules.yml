@@ -406,6 +406,14 @@ groups:
           summary: "A change to {{ $labels.job }} has been in no backup for {{ $value | humanizeDuration }}"
           description: "On the host that takes the backups, see the log of the service: it may have stopped, or its folder may be full."
 
+      - alert: CratonBackupFailing
+        expr: max by (job) (craton_findings{code="backup_failing"} and on (job, instance) craton_raft_contact == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup job of {{ $labels.job }} has no current backup"
+          description: "`craton status` names the host and the cause, such as a folder that is full or gone."
+
       # A key is due until the nightly timer runs, and a day can have 25 hours.
       - alert: CratonRotationDue
         expr: max by (job) (craton_keys_due and on (job, instance) max_over_time(craton_raft_contact[10m]) == 1) > 0

@@ -1,6 +1,7 @@
 /* Handlers that begin, download and finish a backup (node/backup/backups.h). A backup follower is a
  * client that runs `craton backup follow` (followers.h). */
 #include "node/backup/backups.h"
+#include "node/admin/backup_failures.h"
 #include "node/admin/followers.h"
 #include "node/admin/settings.h"
 #include "node/request/audit.h"
@@ -277,14 +278,18 @@ CK_RV answer_backup_end(struct context *context)
 
 	uint64_t index = find_index(context, &id);
 	backups_remove(context->node->backups, &id);
-	if (!request->is_complete)
-		return context_set_done(context);
+	if (!request->is_complete) {
+		CK_RV rv = *request->failure ? backup_failures_record(context) : CKR_OK;
+		return rv == CKR_OK ? context_set_done(context) : rv;
+	}
 	if (request->taken_ms <= 0)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "the request lacks the time at which the backup was taken");
 
 	CK_RV rv = index ? CKR_OK : refuse_former_domain(context);
-	return rv == CKR_OK ? note_time(context, request->taken_ms, index) : rv;
+	if (rv == CKR_OK)
+		rv = note_time(context, request->taken_ms, index);
+	return rv == CKR_OK ? backup_failures_clear(context) : rv;
 }
 
 void audit_backup_end(struct audit *audit)

@@ -6,6 +6,7 @@
 #include "node/backup/backups.h"
 #include "common/base/log/log.h"
 #include "node/admin/certificate/certificate.h"
+#include "node/admin/backup_failures.h"
 #include "node/admin/followers.h"
 #include "node/reconcile/gate.h"
 #include "node/admin/settings.h"
@@ -346,6 +347,7 @@ static bool add_cluster_facts(struct node *node, bool names_keys, Craton__Status
 	       add_domain(node, body) && tokens_describe(node, body) == ERR_OK &&
 	       add_space(node, body) && members_describe(node, body) && add_grace(node, body) &&
 	       add_approvals(node, body) && verify_describe(node, body) == ERR_OK &&
+	       backup_failures_describe(node, body) == ERR_OK &&
 	       upkeep_add_due_certificates(node, body) &&
 	       pending_pins_describe(node, names_keys, body) &&
 	       periods_describe(node, names_keys, body) &&

@@ -487,6 +487,47 @@ static void other_file_system_without_the_backup_is_refused(void)
 	CHECK_EQUAL(backup_watch_check_mount(&watch, "saved", NULL), ERR_OK);
 }
 
+/* ---- reports to the cluster */
+
+static bool is_reported(const char *cause)
+{
+	return strstr(a->failure.text, cause) || strstr(b->failure.text, cause);
+}
+
+static void follower_reports_a_failing_disk_but_not_one_failing_member(void)
+{
+	begin_case();
+	a->finds_damage = true;
+	follow_cluster("a row is damaged");
+	CU_ASSERT_FALSE(is_reported("a row is damaged"));
+
+	begin_case();
+	sync_fault = (struct sync_fault){ S_IFREG, ENOSPC, UINT_MAX };
+	follow_cluster(strerror(ENOSPC));
+	CU_ASSERT_TRUE(is_reported(strerror(ENOSPC)));
+}
+
+static void follower_reports_that_no_member_gives_a_backup(void)
+{
+	begin_case();
+	a->finds_damage = b->finds_damage = true;
+	follow_with_clock(NULL, LONG_FOLLOW_MS, "a row is damaged");
+	CU_ASSERT_TRUE(is_reported("a row is damaged"));
+}
+
+static void missing_folder_is_reported_only_by_a_job(void)
+{
+	begin_case();
+	runner_check("backup save --folder absent -c conf", 1, strerror(ENOENT));
+	runner_check("backup follow absent -c conf", 1, strerror(ENOENT));
+	CU_ASSERT_FALSE(is_reported("absent"));
+
+	runner_check("backup save --folder nightly --keep 2 -c conf", 1, strerror(ENOENT));
+	CU_ASSERT_TRUE(is_reported("nightly"));
+	runner_check("backup follow followed --keep 2 -c conf", 1, strerror(ENOENT));
+	CU_ASSERT_TRUE(is_reported("followed"));
+}
+
 static void tear_down(void)
 {
 	fake_backups_stop();
@@ -514,4 +555,7 @@ TESTS_WITH("cli: backup follow", NULL, tear_down,
            SAY(damage_to_every_backup_neither_fills_the_folder_nor_costs_a_sound_one),
            SAY(lost_backup_is_removed_only_if_damaged_and_of_the_same_era),
            SAY(other_file_system_without_the_backup_is_refused),
+           SAY(follower_reports_a_failing_disk_but_not_one_failing_member),
+           SAY(follower_reports_that_no_member_gives_a_backup),
+           SAY(missing_folder_is_reported_only_by_a_job),
            SAY(last_member_gets_time_although_it_stalls))

@@ -158,6 +158,18 @@ static void neglected_safeguards_are_errors(void)
 	CHECK_LINES("backup! follower! spare! grace! approvers! approvers~ protection!");
 }
 
+static void failing_backup_job_is_an_error(void)
+{
+	Craton__BackupFailure failure = CRATON__BACKUP_FAILURE__INIT, *list[] = { &failure };
+	prepare_cluster(NODES);
+	leader->backup_failures = list;
+	leader->n_backup_failures = 1;
+	CHECK_LINES("backup!");
+	failure.is_follower = true;
+	CHECK_LINES("backup! follower!");
+	leader->n_backup_failures = 0;
+}
+
 static void remains_of_a_former_domain_are_errors(void)
 {
 	prepare_cluster(NODES);
@@ -313,6 +325,7 @@ TESTS("cli: checkup", SAY(software_keys_and_missing_limits_only_warn),
       SAY(optional_protections_only_warn), SAY(only_a_failed_verification_is_an_error),
       SAY(revealing_or_untested_token_only_warns), SAY(missing_safeguards_are_errors),
       SAY(neglected_safeguards_are_errors), SAY(remains_of_a_former_domain_are_errors),
-      SAY(timers_need_a_recent_run), SAY(authority_key_is_found_by_command_note_or_timer),
+      SAY(failing_backup_job_is_an_error), SAY(timers_need_a_recent_run),
+      SAY(authority_key_is_found_by_command_note_or_timer),
       SAY(keys_that_applications_may_read_only_warn), SAY(missing_facts_are_unknown),
       SAY(no_check_passes_without_a_majority))

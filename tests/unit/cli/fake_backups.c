@@ -148,6 +148,24 @@ static void read_piece(struct backup_node *node, struct fake_call *call,
 	                                       size < left ? size : left);
 }
 
+static void end_backup(struct backup_node *node, const Craton__BackupEnd *request)
+{
+	if (*request->failure) {
+		complain(&node->failure, ERR_OK, "%s", request->failure);
+		return;
+	}
+
+	node->ended++;
+	node->noted_ms = request->taken_ms;
+	node->id = (struct id){ { 0 } };
+	if (!request->is_complete)
+		return;
+
+	*node->failure.text = '\0';
+	if (node->after_backup)
+		node->after_backup();
+}
+
 static void answer_request(void *context, struct fake_call *call, const Craton__Request *request,
                            Craton__Reply *reply)
 {
@@ -167,11 +185,7 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 		set_fault(call, reply, CRATON__FAULT__FAULT_NO_MAJORITY, "no majority");
 	} else {
 		CU_ASSERT_EQUAL_FATAL(request->body_case, CRATON__REQUEST__BODY_BACKUP_END);
-		node->ended++;
-		node->noted_ms = request->backup_end->taken_ms;
-		node->id = (struct id){ { 0 } };
-		if (node->after_backup && request->backup_end->is_complete)
-			node->after_backup();
+		end_backup(node, request->backup_end);
 		reply->body_case = CRATON__REPLY__BODY_DONE;
 		reply->done = fake_alloc(call, sizeof *reply->done);
 		craton__done__init(reply->done);

@@ -1,5 +1,6 @@
 /* A cluster of the fake nodes a and b, each of which writes backups of its own. */
 #pragma once
+#include "common/base/err.h"
 #include "common/base/id.h"
 #include "tests/support/fake_node.h"
 
@@ -19,6 +20,9 @@ extern struct backup_node {
 	unsigned begun, ended, pieces;
 	bool has_follower;
 	int64_t noted_ms;
+
+	/* The last failure that a backup job has reported since the last recorded backup. */
+	struct complaint failure;
 
 	/* Unless it is 0, the node cuts the connection once after this number of pieces. It may
 	 * then also forget its backup, or go down, which cuts every later connection. */

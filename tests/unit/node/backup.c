@@ -1,6 +1,7 @@
 /* Backups as an administrator asks for them. A real token, consensus of one. */
 #include "node/backup/backups.h"
 #include "common/backup/file.h"
+#include "node/admin/backup_failures.h"
 #include "node/admin/followers.h"
 #include "node/request/ticket.h"
 #include "node/usage/usage.h"
@@ -541,6 +542,96 @@ static void backup_of_a_former_domain_is_not_recorded(void)
 	CHECK_EQUAL(last_ms(), 0);
 }
 
+/* ---- failures of backup jobs */
+
+static void report_failure(char *cause)
+{
+	struct id id = id_random();
+	Craton__Fault fault;
+	Craton__BackupEnd body = CRATON__BACKUP_END__INIT;
+	body.id = data_of(&id);
+	body.is_follower = is_follower;
+	body.failure = cause;
+	REQUEST(BACKUP_END, backup_end, body);
+	CHECK_EQUAL(talk_rv(&talk, &request, &fault), CKR_OK);
+}
+
+/* The status is valid until the next call. */
+static Craton__Status *read_failures(void)
+{
+	static Craton__Reply *reply;
+	Craton__StatusRequest body = CRATON__STATUS_REQUEST__INIT;
+	REQUEST(STATUS, status, body);
+	reply_free(reply);
+	reply = talk_ask(&talk, &request);
+	CU_ASSERT_EQUAL_FATAL(reply->body_case, CRATON__REPLY__BODY_STATUS);
+	return reply->status;
+}
+
+static void failure_is_shown_until_the_same_job_saves(void)
+{
+	begin_without_backups();
+	become_follower("backup:one", "192.0.2.1:4000");
+	report_failure((char[]){ "full" });
+	uint64_t index = directory_applied(house.node->directory);
+	report_failure((char[]){ "full" });
+	CHECK_EQUAL(directory_applied(house.node->directory), index);
+
+	is_follower = false;
+	save_backup();
+	become_follower("backup:two", "192.0.2.1:4000");
+	save_backup();
+	CHECK_EQUAL(read_failures()->n_backup_failures, 1);
+
+	become_follower("backup:one", "192.0.2.2:4000");
+	save_backup();
+	CHECK_EQUAL(read_failures()->n_backup_failures, 0);
+}
+
+static void cause_of_a_failure_is_escaped_and_cut(void)
+{
+	char cause[10000] = "\033[2J\n";
+	memset(cause + 5, 'x', sizeof cause - 6);
+	begin_without_backups();
+	report_failure(cause);
+
+	const Craton__Status *status = read_failures();
+	CU_ASSERT_EQUAL_FATAL(status->n_backup_failures, 1);
+	CHECK_EQUAL(strlen(status->backup_failures[0]->cause), BACKUP_FAILURE_CAUSE_SIZE - 1);
+	CU_ASSERT_PTR_NULL(strpbrk(status->backup_failures[0]->cause, "\033\n"));
+}
+
+static size_t count_shown(uint64_t era, int64_t age_ms)
+{
+	uint8_t packed[64];
+	struct setting_event event;
+	Craton__BackupFailure failure = CRATON__BACKUP_FAILURE__INIT;
+	failure.era = era;
+	failure.reported_ms = clock_wall_ms() - age_ms;
+	setting_event_init(&event, SETTING_BACKUP_FAILURE "1", packed,
+	                   craton__backup_failure__pack(&failure, packed));
+	CHECK_EQUAL(node_propose(house.node, NULL, &event.event, deadline_in(PATIENCE_MS)), ERR_OK);
+	return read_failures()->n_backup_failures;
+}
+
+static void failure_of_another_era_or_of_an_abandoned_job_is_not_shown(void)
+{
+	begin_without_backups();
+	CHECK_EQUAL(count_shown(0, BACKUP_FAILURE_SHOWN_MS / 2), 1);
+	CHECK_EQUAL(count_shown(0, 2 * BACKUP_FAILURE_SHOWN_MS), 0);
+	CHECK_EQUAL(count_shown(0, -2 * BACKUP_FAILURE_SHOWN_MS), 0);
+	CHECK_EQUAL(count_shown(1, 0), 0);
+}
+
+static void failure_is_not_recorded_before_the_gate_opens(void)
+{
+	fake_keep_gate_closed();
+	house_keep_gate_closed();
+	begin_without_backups();
+	report_failure((char[]){ "full" });
+	CHECK_EQUAL(read_failures()->n_backup_failures, 0);
+}
+
 static void tear_down(void)
 {
 	house_close(&house);
@@ -561,5 +652,9 @@ TESTS_WITH("node backup", NULL, tear_down, SAY(a_fetched_backup_is_forgotten_and
            SAY(node_that_is_cut_off_gives_a_follower_nothing),
            SAY(backup_of_a_follower_is_not_confirmed_without_a_majority),
            SAY(backup_of_a_killed_follower_expires_soon), SAY(a_node_that_stops_ends_its_backups),
+           SAY(failure_is_shown_until_the_same_job_saves),
+           SAY(cause_of_a_failure_is_escaped_and_cut),
+           SAY(failure_of_another_era_or_of_an_abandoned_job_is_not_shown),
            SAY(backup_has_the_format_that_its_client_reads),
-           SAY(a_cluster_of_an_older_version_is_backed_up_without_a_note))
+           SAY(a_cluster_of_an_older_version_is_backed_up_without_a_note),
+           SAY(failure_is_not_recorded_before_the_gate_opens))

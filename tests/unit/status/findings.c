@@ -647,6 +647,18 @@ static void change_in_no_backup_is_reported_sooner_with_a_follower(void)
 	CHECK_BOTH("backup_missing");
 }
 
+static void failing_backup_job_is_reported(void)
+{
+	Craton__BackupFailure failure = CRATON__BACKUP_FAILURE__INIT, *list[] = { &failure };
+	cluster_reset(3);
+	a->status.backup_failures = list;
+	a->status.n_backup_failures = 1;
+	CHECK_BOTH("backup_failing");
+	failure.is_follower = true;
+	CHECK_BOTH("backup_failing");
+	a->status.n_backup_failures = 0;
+}
+
 static void key_that_is_due_is_reported(void)
 {
 	Craton__KeyPeriods periods = CRATON__KEY_PERIODS__INIT;
@@ -779,7 +791,8 @@ TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_p
       SAY(unfinished_upgrade_is_noted_without_reminders),
       SAY(waiting_acts_and_roots_wait_are_announced),
       SAY(backup_is_due_after_eight_days_if_there_are_objects),
-      SAY(change_in_no_backup_is_reported_sooner_with_a_follower), SAY(key_that_is_due_is_reported),
+      SAY(change_in_no_backup_is_reported_sooner_with_a_follower),
+      SAY(failing_backup_job_is_reported), SAY(key_that_is_due_is_reported),
       SAY(spare_token_is_missing_in_use_or_unchecked), SAY(details_stay_text_and_are_cut_to_fit),
       SAY(manual_lists_each_code_with_its_severity), SAY(onset_lasts_until_the_finding_ends),
       SAY(vitals_of_other_releases_are_read_and_short_ones_refused))

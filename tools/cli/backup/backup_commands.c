@@ -25,6 +25,7 @@ struct save {
 	struct backup_members members;
 	struct backup_file file;
 	struct progress progress;
+	bool is_saved;
 };
 
 static enum err parse_keep(const char *text, uint64_t *keep, struct complaint *complaint)
@@ -187,7 +188,8 @@ static enum err save_backup(struct save *save, struct complaint *complaint)
 	progress_begin(&save->progress);
 	err = fetch(save, &state, &contents, complaint);
 	progress_end(&save->progress);
-	if (err == ERR_OK) {
+	save->is_saved = err == ERR_OK;
+	if (save->is_saved) {
 		note_time(save, &state, &contents);
 		show(save, &contents);
 		if (contents.head->is_checked || !save->members.checking_count)
@@ -215,22 +217,42 @@ static const char *choose_settings(const struct options *options)
 	return user && strcmp(user->pw_name, NIGHTLY_USER) == 0 ? NIGHTLY_SETTINGS : NULL;
 }
 
+/* With --keep the command is a regular job, whose errors only a log would show. Without it, a
+ * mistyped folder must not leave a finding behind. */
+static void report_to_cluster(const struct options *options, bool is_follower,
+                              const struct complaint *cause)
+{
+	struct admin admin;
+	if (!options->keep || admin_conf_open(choose_settings(options), IDENTITY_BACKUP, &admin,
+	                                      &(struct complaint){ "" }) != ERR_OK)
+		return;
+
+	backup_report_failure(&admin, is_follower, cause);
+	admin_close(&admin);
+}
+
 COMMAND(backup_save_run)(const struct options *options, struct complaint *complaint)
 {
 	struct save save = { .options = options };
 	if (check_options(&save, complaint) != ERR_OK)
 		return ERR_USAGE;
-	if (options->folder && backup_sandbox_check(options->folder, complaint) != ERR_OK)
+	if (options->folder && backup_sandbox_check(options->folder, complaint) != ERR_OK) {
+		report_to_cluster(options, false, complaint);
 		return ERR_CONFIG;
+	}
 
 	enum err err = admin_conf_open(choose_settings(options), IDENTITY_BACKUP, &save.admin,
 	                               complaint);
 	if (err != ERR_OK)
 		return err;
 	err = backup_members_find(&save.admin, &save.members, complaint);
-	if (err == ERR_OK)
+	bool has_members = err == ERR_OK;
+	if (has_members)
 		err = save_backup(&save, complaint);
 	admin_close(&save.admin);
+
+	if (has_members && !save.is_saved)
+		report_to_cluster(options, false, complaint);
 	return err;
 }
 
@@ -301,10 +323,15 @@ COMMAND(backup_follow_run)(const struct options *options, struct complaint *comp
 	uint64_t days = 0;
 	if (options->keep && parse_keep(options->keep, &days, complaint) != ERR_OK)
 		return ERR_USAGE;
-	if (backup_sandbox_check(options->operand, complaint) != ERR_OK)
-		return ERR_CONFIG;
 
-	return backup_follow(choose_settings(options), options->operand, days, complaint);
+	enum err err = backup_sandbox_check(options->operand, complaint);
+	if (err == ERR_OK)
+		err = backup_follow(choose_settings(options), options->operand, days, complaint);
+
+	/* ERR_BUSY means that another follower does the work. */
+	if (err != ERR_BUSY && err != ERR_NOT_YET)
+		report_to_cluster(options, true, complaint);
+	return err;
 }
 
 COMMAND(backup_verify_run)(const struct options *options, struct complaint *complaint)

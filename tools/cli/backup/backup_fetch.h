@@ -91,6 +91,12 @@ enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *
                           struct complaint *complaint);
 
 /*
+ * Tells the cluster why a backup job has no current backup. `craton status` shows that until the
+ * same job saves one. Each member is tried once, and a failure is ignored.
+ */
+void backup_report_failure(struct admin *admin, bool is_follower, const struct complaint *cause);
+
+/*
  * backup_follow.c implements `craton backup follow`, which saves a backup after each change to a
  * key, a slot or a PIN.
  */
@@ -102,7 +108,7 @@ enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *
  *
  * The function returns only if the settings or the folder are unusable at the start, or with
  * ERR_NOT_YET if the cluster still needs `craton cluster upgrade`. It prints any other error and
- * retries.
+ * retries. While it has no current backup, it tells the cluster why.
  */
 enum err backup_follow(const char *conf, const char *folder, uint64_t days,
                        struct complaint *complaint);

@@ -16,6 +16,10 @@
 #define PATIENCE_MS 3000 /* for a silent member, in place of [timeouts] command */
 /* of an attempt, beside its transfer; any more time was spent waiting for a failover */
 #define OVERHEAD_MS 250
+/* A report of a failure is repeated, because it may be lost, or a restore may end it. */
+#define REPORT_MS 5000
+/* After this many failed attempts in a row, a failover is no longer the explanation. */
+#define FAILURES_MAX 3
 
 struct follower {
 	const char *folder;
@@ -27,6 +31,9 @@ struct follower {
 	struct backup_file file; /* the last backup */
 	int held_fd;             /* the last backup, which mark_as_followed has locked, or -1 */
 	struct backup_watch watch;
+	unsigned failures;        /* attempts in a row */
+	struct complaint failure; /* the reason why there is no current backup, or empty */
+	deadline_ms report_due;
 	struct reminder reminder;
 	/* a log gets only the first backup after the start or an error; a terminal gets all */
 	bool is_quiet;
@@ -42,6 +49,36 @@ static void report_error(struct follower *follower, const struct complaint *comp
 {
 	if (reminder_is_due(&follower->reminder, complaint->text))
 		print_error(follower, complaint);
+}
+
+static void tell_cluster(struct follower *follower)
+{
+	if (!*follower->failure.text || !deadline_passed(follower->report_due))
+		return;
+
+	backup_report_failure(&follower->admin, true, &follower->failure);
+	follower->report_due = deadline_in(REPORT_MS);
+}
+
+static void note_failure(struct follower *follower, const struct complaint *cause)
+{
+	follower->failure = *cause;
+	follower->report_due = 0;
+	tell_cluster(follower);
+}
+
+/* The cluster ends its record of the failure when it records a backup. */
+static void note_attempt(struct follower *follower, enum err err, const struct complaint *complaint)
+{
+	if (err == ERR_OK) {
+		follower->failures = 0;
+		*follower->failure.text = '\0';
+		return;
+	}
+
+	bool is_of_disk = err == ERR_CONFIG || err == ERR_TOO_BIG || err == ERR_DAMAGED;
+	if (++follower->failures >= FAILURES_MAX || is_of_disk)
+		note_failure(follower, complaint);
 }
 
 /* The lock shows `cratond standalone --restore` that this folder's server still runs. The folder's
@@ -129,6 +166,7 @@ static enum err attempt_backup(struct follower *follower, struct complaint *comp
 	if (err == ERR_OK && is_stopgap)
 		follower->first = 0;
 
+	note_attempt(follower, err, complaint);
 	backup_contents_release(&contents);
 	return err;
 }
@@ -140,6 +178,7 @@ static void check_latest_backup(struct follower *follower)
 		return;
 
 	print_error(follower, &why);
+	note_failure(follower, &why);
 
 	deadline_ms due = deadline_in(backup_watch_choose_pause_ms(&follower->watch));
 	follower->plan.due = MIN(follower->plan.due, due);
@@ -160,6 +199,7 @@ static enum err act_on_status(struct follower *follower, const Craton__Status *s
 		                "Until then, use `craton backup save`");
 
 	check_latest_backup(follower);
+	tell_cluster(follower);
 	return backup_plan_is_due(&follower->plan, status->era, status->change_index, clock_ms())
 	               ? attempt_backup(follower, complaint)
 	               : ERR_OK;

@@ -73,6 +73,7 @@ struct finding_place {
 static const struct finding_place finding_places[] = {
 	{ "backup_old", NULL, CHECKUP_ERROR },
 	{ "backup_behind", "backup", CHECKUP_ERROR },
+	{ "backup_failing", "backup", CHECKUP_ERROR },
 	{ "backup_old_domain", "backup", CHECKUP_ERROR },
 	{ "spare_old_domain", "spare", CHECKUP_ERROR },
 	{ "spare_missing", "spare", CHECKUP_ERROR },

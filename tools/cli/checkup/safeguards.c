@@ -74,6 +74,14 @@ void checkup_check_backup(struct checkup *checkup)
 	CHECKUP_PASS(checkup, "the last backup is %s old", age.text);
 }
 
+static const Craton__BackupFailure *find_failing_follower(const Craton__Status *facts)
+{
+	for (size_t i = 0; i < facts->n_backup_failures; i++)
+		if (facts->backup_failures[i]->is_follower)
+			return facts->backup_failures[i];
+	return NULL;
+}
+
 void checkup_check_follower(struct checkup *checkup)
 {
 	const struct cluster_view *view = checkup->view;
@@ -84,7 +92,11 @@ void checkup_check_follower(struct checkup *checkup)
 	if (pass_if_nothing_is_stored(checkup))
 		return;
 
-	if (last_ms < view->wall_ms - FOLLOWER_RETIRED_MS)
+	const Craton__BackupFailure *failure = find_failing_follower(view->facts);
+	if (failure)
+		checkup_add_line(checkup, CHECKUP_ERROR, "the check `backup` names the cause",
+		                 "the follower on %s has no current backup", failure->host);
+	else if (last_ms < view->wall_ms - FOLLOWER_RETIRED_MS)
 		checkup_add_line(checkup, CHECKUP_WARNING, remedy,
 		                 "no follower runs, so a new key is in no backup until the next "
 		                 "one is taken");

@@ -1,0 +1,154 @@
+#include "node/admin/backup_failures.h"
+#include "common/base/array.h"
+#include "common/base/escape.h"
+#include "common/base/log/log.h"
+#include "common/messages/bytes.h"
+#include "node/config/config.h"
+#include "node/propose.h"
+#include "store/level.h"
+#include "store/transfer/refounding.h"
+#include <stdio.h>
+#include <string.h>
+
+#define RENEWAL_MS (INT64_C(60) * 60 * 1000)
+#define HOST_SIZE 128
+
+/* ---- Reading */
+
+/* A report from a clock that was ahead must not be shown until that time has passed. */
+static bool is_current(struct node *node, const Craton__BackupFailure *failure, int64_t age_max_ms)
+{
+	int64_t now_ms = clock_wall_ms();
+	return failure->era == directory_era(node->directory) &&
+	       failure->reported_ms > now_ms - age_max_ms &&
+	       failure->reported_ms < now_ms + age_max_ms;
+}
+
+struct failure_listing {
+	struct node *node;
+	Craton__Status *status;
+};
+
+static enum err add_failure(void *context, const char *key, void *failure)
+{
+	struct failure_listing *listing = context;
+	Craton__Status *status = listing->status;
+	(void)key;
+
+	bool is_shown = status->n_backup_failures < BACKUP_FAILURES_MAX &&
+	                is_current(listing->node, failure, BACKUP_FAILURE_SHOWN_MS);
+	if (is_shown && ARRAY_APPEND(status->backup_failures, status->n_backup_failures, failure))
+		return ERR_OK;
+
+	craton__backup_failure__free_unpacked(failure, NULL);
+	return is_shown ? ERR_NO_MEMORY : ERR_OK;
+}
+
+enum err backup_failures_describe(struct node *node, Craton__Status *status)
+{
+	return directory_records(node->directory, SETTING_BACKUP_FAILURE, add_failure,
+	                         &(struct failure_listing){ node, status });
+}
+
+/* ---- One job's record */
+
+static struct setting_name name_record(const struct context *context)
+{
+	const char *client = context->client->name;
+	uint8_t is_follower = context->request->backup_end->is_follower != 0;
+	uint8_t digest[SHA256_SIZE];
+	sha256((struct bytes[]){ { &is_follower, 1 }, { client, strlen(client) } }, 2, digest);
+
+	struct cursor cursor = cursor_over(digest, sizeof digest);
+	return setting_name_member(SETTING_BACKUP_FAILURE, cursor_u64(&cursor));
+}
+
+/* Returns NULL if the job has no recorded failure. The caller frees the message. */
+static Craton__BackupFailure *read_record(const struct context *context)
+{
+	Craton__BackupFailure *failure = NULL;
+	struct buf value;
+	buf_init(&value, SETTING_SIZE_MAX);
+
+	enum err err = directory_setting(context->node->directory, name_record(context).text,
+	                                 &value);
+	if (err == ERR_OK && value.size)
+		failure = craton__backup_failure__unpack(NULL, value.size, value.data);
+	buf_finish(&value);
+	return failure;
+}
+
+/* The event needs no request id, because applying it twice does no harm. */
+static CK_RV write_record(struct context *context, const void *value, size_t size)
+{
+	struct setting_name name = name_record(context);
+	struct setting_event event;
+	setting_event_init(&event, name.text, value, size);
+	event.event.level = BACKUP_FAILURE_LEVEL;
+
+	enum err err = node_propose(context->node, NULL, &event.event, context->deadline);
+	return context_fail_err(context, err, "recording the state of the backup job");
+}
+
+static bool is_recorded(const struct context *context, const char *cause)
+{
+	Craton__BackupFailure *last = read_record(context);
+	if (!last)
+		return false;
+
+	bool is_same = is_current(context->node, last, RENEWAL_MS) &&
+	               strcmp(last->cause, cause) == 0;
+	craton__backup_failure__free_unpacked(last, NULL);
+	return is_same;
+}
+
+static void describe_host(const struct context *context, char host[HOST_SIZE])
+{
+	const char *origin = context->client->origin;
+	const char *port = strrchr(origin, ':');
+	if (context->client->certificate && port)
+		snprintf(host, HOST_SIZE, "%.*s", (int)(port - origin), origin);
+	else
+		snprintf(host, HOST_SIZE, "the host of node %s", context->node->config->name);
+}
+
+CK_RV backup_failures_record(struct context *context)
+{
+	const Craton__BackupEnd *request = context->request->backup_end;
+	char cause[BACKUP_FAILURE_CAUSE_SIZE], host[HOST_SIZE];
+	escape_controls(cause, sizeof cause, request->failure);
+	if (directory_level(context->node->directory) < BACKUP_FAILURE_LEVEL ||
+	    is_recorded(context, cause))
+		return CKR_OK;
+
+	Craton__BackupFailure failure = CRATON__BACKUP_FAILURE__INIT;
+	describe_host(context, host);
+	failure.client = context->client->name;
+	failure.host = host;
+	failure.is_follower = request->is_follower;
+	failure.cause = cause;
+	failure.reported_ms = clock_wall_ms();
+	failure.era = directory_era(context->node->directory);
+
+	struct buf packed;
+	buf_init(&packed, SETTING_SIZE_MAX);
+	CK_RV rv = wire_pack_into(&failure.base, &packed)
+	                   ? write_record(context, packed.data, packed.size)
+	                   : CKR_HOST_MEMORY;
+	buf_finish(&packed);
+
+	if (rv == CKR_OK)
+		log_warn("node", "backup job failing client=%s origin=%s reason=\"%s\"",
+		         context->client->name, context->client->origin, cause);
+	return rv;
+}
+
+CK_RV backup_failures_clear(struct context *context)
+{
+	Craton__BackupFailure *last = read_record(context);
+	if (!last)
+		return CKR_OK;
+
+	craton__backup_failure__free_unpacked(last, NULL);
+	return write_record(context, "", 0);
+}
