@@ -515,6 +515,21 @@ static void follower_reports_that_no_member_gives_a_backup(void)
 	CU_ASSERT_TRUE(is_reported("a row is damaged"));
 }
 
+static void collect_backup(void)
+{
+	struct path newest;
+	if (list_followed(&newest))
+		CHECK_EQUAL(rename(newest.text, "saved/collected"), 0);
+}
+
+static void collected_backups_are_replaced_without_a_pause_or_a_report(void)
+{
+	begin_case();
+	follow_with_clock(collect_backup, LONG_FOLLOW_MS, "the latest backup is lost");
+	CU_ASSERT_TRUE(a->begun + b->begun >= 12);
+	CU_ASSERT_FALSE(is_reported("lost"));
+}
+
 static void missing_folder_is_reported_only_by_a_job(void)
 {
 	begin_case();
@@ -557,5 +572,6 @@ TESTS_WITH("cli: backup follow", NULL, tear_down,
            SAY(other_file_system_without_the_backup_is_refused),
            SAY(follower_reports_a_failing_disk_but_not_one_failing_member),
            SAY(follower_reports_that_no_member_gives_a_backup),
+           SAY(collected_backups_are_replaced_without_a_pause_or_a_report),
            SAY(missing_folder_is_reported_only_by_a_job),
            SAY(last_member_gets_time_although_it_stalls))

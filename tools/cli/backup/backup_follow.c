@@ -178,7 +178,8 @@ static void check_latest_backup(struct follower *follower)
 		return;
 
 	print_error(follower, &why);
-	note_failure(follower, &why);
+	if (follower->watch.losses)
+		note_failure(follower, &why);
 
 	deadline_ms due = deadline_in(backup_watch_choose_pause_ms(&follower->watch));
 	follower->plan.due = MIN(follower->plan.due, due);

@@ -78,9 +78,14 @@ enum err backup_watch_check(struct backup_watch *watch, struct complaint *compla
 	if (err == ERR_OK)
 		return ERR_OK;
 
-	if (clock_ms() - watch->saved_ms > PAUSE_MS_MAX)
+	/* A job may collect the backups by moving them away, which is no sign of a bad disk. */
+	if (path_is_absent(watch->path.text))
 		watch->losses = 0;
-	watch->losses++;
+	else if (clock_ms() - watch->saved_ms > PAUSE_MS_MAX)
+		watch->losses = 1;
+	else
+		watch->losses++;
+
 	watch->is_lost = true;
 	return complain(complaint, err, "the latest backup is lost: %s", why.text);
 }

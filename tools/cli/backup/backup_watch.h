@@ -31,7 +31,7 @@ struct backup_watch {
 	/* True once backup_watch_check has returned an error for this file. */
 	bool is_lost;
 
-	/* The number of backups in a row that were lost soon after they were saved. */
+	/* The number of backups in a row that were damaged soon after they were saved. */
 	unsigned losses;
 };
 
@@ -47,7 +47,7 @@ void backup_watch_begin(struct backup_watch *watch, const char *path,
 enum err backup_watch_check(struct backup_watch *watch, struct complaint *complaint);
 
 /* Returns the pause in milliseconds before the lost backup is replaced. It is 0 at first, and grows
- * up to an hour while backups keep getting lost. */
+ * up to an hour while backups keep getting damaged. */
 int64_t backup_watch_choose_pause_ms(const struct backup_watch *watch);
 
 /*
