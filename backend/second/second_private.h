@@ -58,9 +58,6 @@ void second_token_close_if_due(struct second_token *token);
 /* Returns the reason for giving up a child process after the token has answered `rv`. */
 struct complaint second_describe_code(CK_RV rv);
 
-/* Works like second_token_restart for a token whose store has changed. That is no failure. */
-void second_token_reload(struct second_token *token, uint64_t generation);
-
 /* Starts a child process, opens the token in it, and returns when that process has ended. Returns
  * ERR_OK if the token has been in service. `complaint` is then empty, unless the process has
  * crashed or was killed from outside. */

@@ -115,11 +115,10 @@ void second_token_fail(struct second_token *token, uint64_t generation, CK_RV rv
 	second_token_close_if_due(token);
 }
 
-void second_token_reload(struct second_token *token, uint64_t generation)
+void second_token_reload(struct second_token *token, uint64_t generation, const char *why)
 {
 	pthread_mutex_lock(&token->lock);
-	end_generation_locked(token, generation,
-	                      "the second token's store has changed, and is being read again");
+	end_generation_locked(token, generation, why);
 	pthread_mutex_unlock(&token->lock);
 }
 
@@ -187,8 +186,8 @@ static void run_attempt(struct second_token *token)
 }
 
 /* Waits until the next attempt to open the token is due, or another thread asks for one. There is
- * no wait if the token has not failed, but was closed only so that tpm2-pkcs11 reads its changed
- * key database again. */
+ * no wait if the token has not failed, but was closed only so that its module lists the objects
+ * again. */
 static void await_next_attempt(struct second_token *token)
 {
 	pthread_mutex_lock(&token->lock);

@@ -75,6 +75,10 @@ struct key_source *second_token_source(struct second_token *token);
  * `generation` has ended already. `why` is the reason for the log. It does not block. */
 void second_token_restart(struct second_token *token, uint64_t generation, const char *why);
 
+/* Works like second_token_restart for a module whose list of objects may be outdated. That counts
+ * as no failure. */
+void second_token_reload(struct second_token *token, uint64_t generation, const char *why);
+
 /* Reports that the token has failed a test in `generation` with `rv`. It stays open until its
  * recovery asks for a new process, so that a key which works can still be attached. */
 void second_token_fail(struct second_token *token, uint64_t generation, CK_RV rv);

@@ -74,7 +74,9 @@ static CK_RV read_status(struct child_call *call)
 	if (status.health == CHILD_HEALTHY)
 		return status.rv;
 	if (status.health == CHILD_OUTDATED) {
-		second_token_reload(call->token, call->generation);
+		second_token_reload(
+			call->token, call->generation,
+			"the second token's store has changed, and is being read again");
 		return CKR_TOKEN_NOT_PRESENT;
 	}
 

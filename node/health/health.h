@@ -54,6 +54,10 @@ void health_tell(struct health *health);
  * call this as often as it likes: the rate of the tests is bounded. */
 void health_ask_for_self_test(struct health *health);
 
+/* Asks for the module to be reinitialised in a pause between requests, so that it lists the token's
+ * objects again. Any thread may call this, and it does not wait. */
+void health_ask_for_reload(struct health *health);
+
 /* Returns the set of algorithms in which the token fails its self-test. The node stays in the state
  * NODE_SERVING for the others (node/request/token_failure.h). Accepts NULL. */
 uint64_t health_get_failing(const struct health *health);

@@ -246,7 +246,7 @@ static void check(struct health *health)
 		token_trim_pool(node->token);
 		health_run_self_test(health);
 		note_event(health, RECOVERY_PASSED);
-		health_reclaim_memory(health);
+		health_reload_if_due(health);
 		return;
 	}
 

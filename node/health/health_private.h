@@ -79,6 +79,9 @@ struct health {
 	/* True if a result has failed a check since the last whole self-test began. */
 	_Atomic bool is_self_test_wanted;
 
+	/* True from health_ask_for_reload until the module has been reinitialised. */
+	_Atomic bool is_reload_wanted;
+
 	/* The lock that guards all fields below. */
 	pthread_mutex_t lock;
 
@@ -163,9 +166,10 @@ void health_lend_until_back(struct health *health);
  * keeps its serving state unless that fails. */
 void health_reinitialise(struct health *health);
 
-/* Reinitialises a module that leaks memory (SoftHSM), if that is due (health_reclaim.c). The care
- * thread calls this after a health check. It may wait for some seconds. */
-void health_reclaim_memory(struct health *health);
+/* Reinitialises the module if it has leaked enough memory (SoftHSM), or after health_ask_for_reload
+ * (health_reclaim.c). The care thread calls this after a health check. It may wait for some
+ * seconds. */
+void health_reload_if_due(struct health *health);
 
 /* Schedules the self-tests before the token first serves (health_self_test.c). If the token was
  * failing when the node last stopped, it runs a whole round now. Later calls do nothing. */

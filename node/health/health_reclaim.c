@@ -1,5 +1,6 @@
 /* Frees the memory that SoftHSM leaks. It keeps a part of each destroyed session object until
- * C_Finalize, so the node reinitialises the module now and then, in a pause between requests. */
+ * C_Finalize, so the node reinitialises the module now and then, in a pause between requests.
+ * Such a pause also serves to refresh a module's list of objects (health_ask_for_reload). */
 #include "backend/token/adapt.h"
 #include "node/health/health_private.h"
 #include "node/pin/pin_watch.h"
@@ -82,20 +83,34 @@ static bool pause_in_turn(struct health *health)
 	       token_pause(health->node->token, deadline_in(DRAIN_MS + (notice_ms / 8)));
 }
 
-void health_reclaim_memory(struct health *health)
+void health_ask_for_reload(struct health *health)
+{
+	health->is_reload_wanted = true;
+	health_tell(health);
+}
+
+static bool has_leaked_enough(struct health *health)
 {
 	struct node *node = health->node;
 	uint64_t limit = (uint64_t)node->config->reclaim_after,
 		 loaded = key_cache_counts(node->key_cache).loaded;
 	bool is_due = limit &&
 	              adapt_count - health->reclaimed_count >= limit + (RELOAD_COST * loaded);
-	if (!is_due || !is_leaking(node->token) || node_state(node) != NODE_SERVING)
+	return is_due && is_leaking(node->token);
+}
+
+void health_reload_if_due(struct health *health)
+{
+	struct node *node = health->node;
+	bool is_due = health->is_reload_wanted || has_leaked_enough(health);
+	if (!is_due || node_state(node) != NODE_SERVING)
 		return;
 
 	/* The node must log in again afterwards, so it first checks that its PIN is still right. */
 	pin_watch_refresh(node->pin_watch, deadline_in(node->config->answer_limit_ms));
 	if (pin_watch_get_state(node->pin_watch) == CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS &&
 	    pause_in_turn(health)) {
+		health->is_reload_wanted = false;
 		health_reinitialise(health);
 		health->reclaimed_count = adapt_count;
 		health->reclaim_attempts = 0;

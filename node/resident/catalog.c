@@ -102,17 +102,21 @@ bool key_catalog_is_offered(const struct key_catalog *catalog, const struct cata
 	       offer_covers(offer, &catalog->token.info, attributes);
 }
 
+bool key_catalog_is_offered_by_any(const struct key_catalog *catalog,
+                                   const struct catalog_entry *entry,
+                                   const struct key_offers *offers)
+{
+	for (size_t i = 0; i < offers->count; i++)
+		if (key_catalog_is_offered(catalog, entry, &offers->list[i]))
+			return true;
+	return false;
+}
+
 void key_catalog_drop_withdrawn(const struct key_catalog *catalog, const struct key_offers *offers)
 {
-	for (size_t i = 0; i < catalog->count; i++) {
-		const struct catalog_entry *entry = &catalog->entries[i];
-		bool is_offered = false;
-		for (size_t n = 0; !is_offered && n < offers->count; n++)
-			is_offered = key_catalog_is_offered(catalog, entry, &offers->list[n]);
-
-		if (!is_offered)
-			source_key_drop(entry->key);
-	}
+	for (size_t i = 0; i < catalog->count; i++)
+		if (!key_catalog_is_offered_by_any(catalog, &catalog->entries[i], offers))
+			source_key_drop(catalog->entries[i].key);
 }
 
 const char *key_catalog_explain_refusal(const struct catalog_entry *entry)

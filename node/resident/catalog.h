@@ -105,5 +105,10 @@ void key_catalog_drop_withdrawn(const struct key_catalog *catalog, const struct 
 bool key_catalog_is_offered(const struct key_catalog *catalog, const struct catalog_entry *entry,
                             const struct key_offer *offer);
 
+/* Returns true if key_catalog_is_offered is true for one of `offers`. */
+bool key_catalog_is_offered_by_any(const struct key_catalog *catalog,
+                                   const struct catalog_entry *entry,
+                                   const struct key_offers *offers);
+
 /* Returns why the key of `entry` cannot be attached, as a sentence, or NULL. */
 const char *key_catalog_explain_refusal(const struct catalog_entry *entry);

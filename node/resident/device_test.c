@@ -118,14 +118,6 @@ static CK_RV use_key(const struct found_key *key, const Craton__ResidentRecord *
 	return rv == CKR_SIGNATURE_INVALID ? CKR_OK : rv;
 }
 
-static bool is_offered(const struct residents *residents, const struct catalog_entry *entry)
-{
-	for (size_t i = 0; i < residents->offers.count; i++)
-		if (key_catalog_is_offered(residents->catalog, entry, &residents->offers.list[i]))
-			return true;
-	return false;
-}
-
 /* Returns the catalog entry that is expected to hold the key of the directory's `object`, or NULL.
  * The entry must still be offered to the object's slot. It must also have passed a test as that key
  * before, or have the object's name or public values. */
@@ -142,7 +134,8 @@ static const struct catalog_entry *find_expected(const struct residents *residen
 		bool is_expected = id_equal(&entry->proved, id) ||
 		                   source_key_liken(entry->key, record, &attributes) >=
 		                           LIKENESS_NAME;
-		if (is_expected && is_offered(residents, entry))
+		if (is_expected &&
+		    key_catalog_is_offered_by_any(residents->catalog, entry, &residents->offers))
 			return entry;
 	}
 	return NULL;

@@ -302,6 +302,7 @@ void residents_destroy(struct residents *residents)
 	second_token_destroy(residents->second);
 	routine_destroy(residents->routine);
 
+	vanished_keys_finish(&residents->vanished);
 	key_catalog_release(residents->catalog);
 	offers_finish(&residents->offers);
 	pthread_cond_destroy(&residents->changed);

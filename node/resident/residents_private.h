@@ -18,6 +18,16 @@ struct call_tests {
 	TAILQ_HEAD(, test_waiter) waiters;
 };
 
+/* The attached keys that the node has held, and that its token no longer lists. */
+struct vanished_keys {
+	/* Their entries in the last catalog that had them. Each has a reference to its `key`. */
+	struct catalog_entry *entries;
+	size_t count;
+
+	/* The time at which the module was last reloaded for them, and the pause after it. */
+	int64_t reloaded_ms, pause_ms;
+};
+
 struct residents {
 	struct node *node;
 	struct routine *routine;
@@ -75,6 +85,8 @@ struct residents {
 
 	/* The index of the attached key with which the next test of the device begins. */
 	size_t next_tested;
+
+	struct vanished_keys vanished;
 };
 
 /* Sets `field`, which is one of the two troubles, under the lock. */
@@ -92,6 +104,18 @@ bool token_search_follow(struct residents *residents, bool is_fresh);
 /* Tests the second token if its recovery asks for that, and tells it the result. Returns false if a
  * test is still to come. Only a turn calls this. */
 bool device_test_run(struct residents *residents);
+
+/* ---- vanished.c */
+
+/* Adds the keys that the node has held in the catalog `previous`, and that `next` lacks. */
+void vanished_keys_note(struct vanished_keys *vanished, const struct key_catalog *previous,
+                        const struct key_catalog *next);
+
+/* Has the token's module reloaded if keys are still missing and that is due. With `is_fresh`, only
+ * the shortest pause applies. Only a turn calls this. */
+void vanished_keys_follow(struct residents *residents, bool is_fresh);
+
+void vanished_keys_finish(struct vanished_keys *vanished);
 
 /* ---- binding.c */
 

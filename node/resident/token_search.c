@@ -73,6 +73,7 @@ static void replace_catalog(struct residents *residents, struct key_catalog *cat
 	if (catalog->is_cut && !previous->is_cut)
 		log_warn("resident", "too many keys offered limit=%d", RESIDENT_KEYS_MAX);
 	note_unread(residents, &previous->readings, &catalog->readings);
+	vanished_keys_note(&residents->vanished, previous, catalog);
 	key_catalog_drop_replaced(previous, catalog);
 	key_catalog_release(previous);
 }
@@ -271,6 +272,7 @@ bool token_search_follow(struct residents *residents, bool is_fresh)
 
 	if (residents->second)
 		device_test_run(residents);
+	vanished_keys_follow(residents, is_fresh);
 
 	enum search_need need = find_search_need(residents, is_fresh);
 	if (need != SEARCH_NONE)

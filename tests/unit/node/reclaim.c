@@ -104,7 +104,7 @@ static bool try_reclaim(void)
 {
 	uint64_t generation = token_generation(house.node->token);
 	stepped_clock_expire_waits(true);
-	health_reclaim_memory(house.node->health);
+	health_reload_if_due(house.node->health);
 	stepped_clock_expire_waits(false);
 	return token_generation(house.node->token) != generation;
 }

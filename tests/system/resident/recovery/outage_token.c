@@ -1,17 +1,24 @@
 /* SoftHSM as a module that never recovers from an outage. Files beside SOFTHSM2_CONF steer it:
  *
- *	.outage       While it exists, C_SignInit fails with the code that it holds in hexadecimal.
- *A process that has met the outage keeps failing afterwards. .new-pin      A process that is loaded
- *while it exists gets CKR_PIN_INCORRECT. .own-login    A login counts only in its own session.
+ * While .outage exists, C_SignInit fails with the code that it holds in hexadecimal. A process that
+ * has met the outage keeps failing afterwards.
+ *
+ * While .hidden exists, searches miss the objects with the label that it holds. The module keeps
+ * missing them afterwards, until the next C_Initialize.
+ *
+ * A process that is loaded while .new-pin exists gets CKR_PIN_INCORRECT. With .own-login, a login
+ * counts only in its own session.
  *
  * Each C_Initialize and each refused login adds a line with the process id to the file .trace. */
 #include "common/cryptoki/cryptoki.h"
 #include <dlfcn.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #define SESSIONS_MAX 65536
@@ -20,6 +27,9 @@ static CK_FUNCTION_LIST *inner, outer;
 static _Atomic CK_RV failure;
 static bool has_new_pin, needs_own_login;
 static _Atomic bool has_login[SESSIONS_MAX];
+
+static pthread_mutex_t hidden_lock = PTHREAD_MUTEX_INITIALIZER;
+static char hidden_label[64];
 
 static FILE *open_file(const char *ending, const char *mode)
 {
@@ -54,6 +64,7 @@ static bool lacks_login(CK_SESSION_HANDLE session)
 static CK_RV start_module(void *arguments)
 {
 	trace_event("start");
+	*hidden_label = '\0';
 	return inner->C_Initialize(arguments);
 }
 
@@ -76,6 +87,37 @@ static CK_RV begin_search(CK_SESSION_HANDLE session, CK_ATTRIBUTE *match, CK_ULO
 	if (lacks_login(session))
 		return CKR_USER_NOT_LOGGED_IN;
 	return inner->C_FindObjectsInit(session, match, count);
+}
+
+static bool is_hidden(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
+{
+	char label[sizeof hidden_label] = "";
+	CK_ATTRIBUTE attribute = { CKA_LABEL, label, sizeof label - 1 };
+	inner->C_GetAttributeValue(session, object, &attribute, 1);
+
+	pthread_mutex_lock(&hidden_lock);
+	FILE *file = open_file(".hidden", "re");
+	if (file && !fgets(hidden_label, sizeof hidden_label, file))
+		abort();
+	if (file)
+		fclose(file);
+
+	bool is_equal = *label && strcmp(label, hidden_label) == 0;
+	pthread_mutex_unlock(&hidden_lock);
+	return is_equal;
+}
+
+static CK_RV continue_search(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *objects,
+                             CK_ULONG count_max, CK_ULONG *count)
+{
+	for (*count = 0; *count < count_max;) {
+		CK_ULONG found = 0;
+		CK_RV rv = inner->C_FindObjects(session, &objects[*count], 1, &found);
+		if (rv != CKR_OK || !found)
+			return rv;
+		*count += !is_hidden(session, objects[*count]);
+	}
+	return CKR_OK;
 }
 
 static CK_RV begin_signing(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
@@ -106,6 +148,7 @@ __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUNCTION_LIST 
 	outer.C_Initialize = start_module;
 	outer.C_Login = log_in;
 	outer.C_FindObjectsInit = begin_search;
+	outer.C_FindObjects = continue_search;
 	outer.C_SignInit = begin_signing;
 	*function_list = &outer;
 	return CKR_OK;
