@@ -26,17 +26,25 @@ static bool has_offer(const Craton__Holdings *holdings, const char *serial)
 	return holdings->has_offers && holdings->n_offered_slots == 0;
 }
 
+/* Sets *out to NULL if `value` is malformed. That is no error, because all nodes see the same. */
+static enum err unpack_holdings(const struct bytes *value, Craton__Holdings **out)
+{
+	struct unpacking unpacking;
+	unpacking_begin(&unpacking, SIZE_MAX);
+
+	*out = craton__holdings__unpack(&unpacking.allocator, value->size, value->data);
+	return !*out && unpacking.has_no_memory ? ERR_NO_MEMORY : ERR_OK;
+}
+
 static enum err add_holdings(void *context, const char *name, const struct bytes *value)
 {
 	struct holdings_summary *summary = context;
-	struct unpacking unpacking;
+	Craton__Holdings *holdings;
 	(void)name;
 
-	unpacking_begin(&unpacking, SIZE_MAX);
-	Craton__Holdings *holdings = craton__holdings__unpack(&unpacking.allocator, value->size,
-	                                                      value->data);
+	enum err err = unpack_holdings(value, &holdings);
 	if (!holdings)
-		return unpacking.has_no_memory ? ERR_NO_MEMORY : ERR_OK;
+		return err;
 
 	if (holdings->has_second_token)
 		summary->has_second_token = true;
@@ -95,4 +103,89 @@ enum err holdings_judge_setting(struct directory *directory, const char *name, b
 	*is_late = record && member_is_removed(record->member);
 	members_finish(&members);
 	return ERR_OK;
+}
+
+/* ---- The keys of removed members */
+
+/* Removes the ids in `taken` from `keys`. Both lists are in ascending order. */
+static void subtract_keys(ProtobufCBinaryData *keys, const ProtobufCBinaryData *taken)
+{
+	size_t kept = 0, other = 0;
+	for (size_t at = 0; at + ID_SIZE <= keys->len; at += ID_SIZE) {
+		const uint8_t *key = keys->data + at;
+		while (other + ID_SIZE <= taken->len &&
+		       memcmp(taken->data + other, key, ID_SIZE) < 0)
+			other += ID_SIZE;
+		if (other + ID_SIZE <= taken->len && memcmp(taken->data + other, key, ID_SIZE) == 0)
+			continue;
+
+		memmove(keys->data + kept, key, ID_SIZE);
+		kept += ID_SIZE;
+	}
+	keys->len = kept;
+}
+
+/* Takes the keys of `successor` off the list of the removed member `id`, and deletes a list that
+ * has no key left. */
+static enum err trim_former(struct directory *directory, uint64_t id,
+                            const Craton__Holdings *successor)
+{
+	struct setting_name name = setting_name_member(SETTING_FORMER_HOLDINGS, id);
+	Craton__Holdings *former = NULL;
+	struct buf value;
+	buf_init(&value, SETTING_SIZE_MAX);
+
+	enum err err = setting_read(&directory->writer, name.text, &value);
+	if (err == ERR_OK)
+		err = unpack_holdings(&(struct bytes){ value.data, value.size }, &former);
+	buf_finish(&value);
+	if (!former)
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+
+	subtract_keys(&former->keys, &successor->keys);
+	if (former->keys.len)
+		err = table_setting_write_message(directory, name.text, &former->base);
+	else
+		err = table_setting_remove(directory, name.text);
+
+	craton__holdings__free_unpacked(former, NULL);
+	return err;
+}
+
+static enum err trim_predecessors(struct directory *directory, uint64_t id,
+                                  const Craton__Holdings *holdings)
+{
+	struct members members;
+	enum err err = members_load(&directory->writer, &members);
+	if (err != ERR_OK)
+		return err;
+
+	const Craton__MemberRecord *successor = members_find_id(&members, id);
+	for (size_t i = 0; successor && err == ERR_OK && i < members.count; i++) {
+		const Craton__Member *member = members.list[i]->member;
+		if (member_is_removed(member) && strcmp(member->name, successor->member->name) == 0)
+			err = trim_former(directory, member->id, holdings);
+	}
+
+	members_finish(&members);
+	return err;
+}
+
+enum err holdings_note_setting(struct directory *directory, const char *name,
+                               const struct bytes *value)
+{
+	if (directory->level < LAYOUT_LEVEL || !setting_is_of_type(name, SETTING_HOLDINGS))
+		return ERR_OK;
+
+	Craton__Holdings *holdings;
+	enum err err = unpack_holdings(value, &holdings);
+	if (!holdings)
+		return err;
+
+	uint64_t id = strtoull(name + strlen(SETTING_HOLDINGS), NULL, 10);
+	if (holdings->keys.len >= ID_SIZE)
+		err = trim_predecessors(directory, id, holdings);
+
+	craton__holdings__free_unpacked(holdings, NULL);
+	return err;
 }

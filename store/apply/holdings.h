@@ -22,3 +22,9 @@ enum err holdings_judge_sender(struct directory *directory, const Craton__Event 
 /* Sets *is_late to true if `name` is the setting with the Holdings of a removed member. Such a
  * member may have proposed it just before its removal. */
 enum err holdings_judge_setting(struct directory *directory, const char *name, bool *is_late);
+
+/* If `name` is the setting with a member's Holdings, takes the keys that `value` lists off the
+ * lists of the removed members of the same name. The member has taken those keys over, so a later
+ * loss of one has nothing to do with the replacement. */
+enum err holdings_note_setting(struct directory *directory, const char *name,
+                               const struct bytes *value);

@@ -50,6 +50,8 @@ static enum err apply_setting(struct directory *directory, const Craton__Event *
 
 	if (strcmp(change->name, SETTING_LEVEL) != 0) {
 		err = table_setting_write(directory, change->name, &value);
+		if (err == ERR_OK)
+			err = holdings_note_setting(directory, change->name, &value);
 		return err == ERR_OK ? audit_take_setting(directory, change->name) : err;
 	}
 

@@ -207,18 +207,17 @@ static enum err read_former(struct directory *directory, const struct members *m
 
 /* Returns true if the removed member `former` held the resident key `entry`. Its published list of
  * keys decides, unless that list is empty because its token had failed. It is then assumed to have
- * held all keys of the slots to which it offered keys. That assumption is dropped once `successor`,
- * the new member with the same name, lists any key. */
+ * held all keys of the slots to which it offered keys. The directory deletes such a list once the
+ * new member with the same name holds any key (store/apply/holdings.h). */
 static bool was_holder(struct directory *directory, const struct holder *former,
-                       const struct holder *successor, const struct resident_entry *entry)
+                       const struct resident_entry *entry)
 {
 	const Craton__Holdings *holdings = former->holdings;
 	if (!*holdings->trouble || holdings->keys.len)
 		return holder_has_key(former, &entry->id);
 
 	struct slot_record slot;
-	if ((successor && successor->holdings->keys.len) ||
-	    directory_slot(directory, entry->slot, &slot) != ERR_OK)
+	if (directory_slot(directory, entry->slot, &slot) != ERR_OK)
 		return false;
 
 	for (size_t i = 0; i < holdings->n_offered_slots; i++)
@@ -241,31 +240,43 @@ static Craton__LostHolder *append_lost(const struct resident_report *report, con
 	return is_complete ? lost : NULL;
 }
 
-/* Reports the keys that the removed member `former` held, and that its successor `member` lacks.
- * Nothing is reported while the successor's token is out of service, because the status shows that
- * as a separate problem. */
+/* Counts the key `entry` in `group`, and names it if it is among the first. */
+static bool count_key(const struct resident_report *report, const struct resident_entry *entry,
+                      Craton__HolderGroup *group)
+{
+	group->keys++;
+	if (!report->names_keys || group->keys > EXAMPLES_MAX)
+		return true;
+	return add_example(report->directory, entry, group);
+}
+
+/* Returns true if the replacement is not the reason why `successor` lacks keys. Its token is out of
+ * service, which is a finding of its own, or it has been given a second token and an offer. */
+static bool has_other_cause(const struct holder *successor)
+{
+	const Craton__Holdings *holdings = successor->holdings;
+	return *holdings->trouble || (holdings->has_second_token && holdings->has_offers);
+}
+
+/* Reports the keys that the removed member `former` held, and that its successor `member` has never
+ * held. */
 static bool add_lost_keys(const struct resident_report *report, const Craton__Member *member,
                           const struct holder *former)
 {
 	const struct holder *successor = holder_view_find(report->view, member->id);
 	Craton__LostHolder *lost = NULL;
-	if (successor && *successor->holdings->trouble)
+	if (successor && has_other_cause(successor))
 		return true;
 
 	for (size_t i = 0; i < report->count; i++) {
 		const struct resident_entry *entry = &report->entries[i];
 		if ((successor && holder_has_key(successor, &entry->id)) ||
-		    !was_holder(report->directory, former, successor, entry))
+		    !was_holder(report->directory, former, entry))
 			continue;
 
 		if (!lost)
 			lost = append_lost(report, member->name, former->holdings);
-		if (!lost)
-			return false;
-
-		lost->keys->keys++;
-		if (report->names_keys && lost->keys->keys <= EXAMPLES_MAX &&
-		    !add_example(report->directory, entry, lost->keys))
+		if (!lost || !count_key(report, entry, lost->keys))
 			return false;
 	}
 	return true;

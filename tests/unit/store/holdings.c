@@ -7,6 +7,7 @@
 #include "tests/check.h"
 #include "tests/unit/store/approvers.h"
 #include <stdlib.h>
+#include <string.h>
 
 #define ADMITTED CRATON__MEMBER_STAGE__MEMBER_ADMITTED
 
@@ -125,6 +126,55 @@ static void removed_members_holdings_are_kept_only_behind_the_gate(void)
 		CU_ASSERT_FALSE(has_holdings(2));
 		world_reopen(&cluster);
 	}
+}
+
+/* Publishes one key for each letter, which fills the key's id. */
+static void publish_keys(uint64_t member, const char *letters)
+{
+	uint8_t ids[4 * ID_SIZE];
+	Craton__Holdings holdings = CRATON__HOLDINGS__INIT;
+	holdings.keys = (ProtobufCBinaryData){ strlen(letters) * ID_SIZE, ids };
+
+	for (size_t i = 0; i < holdings.keys.len; i++)
+		ids[i] = (uint8_t)letters[i / ID_SIZE];
+	CHECK_EQUAL(publish_holdings(member, &holdings), OUTCOME_DONE);
+}
+
+static void check_former_keys(uint64_t member, const char *expected)
+{
+	struct setting_name name = setting_name_member(SETTING_FORMER_HOLDINGS, member);
+	char letters[5] = "";
+	struct buf value;
+	buf_init(&value, SETTING_SIZE_MAX);
+	CHECK_EQUAL(directory_setting(cluster.directory, name.text, &value),
+	            *expected ? ERR_OK : ERR_NOT_FOUND);
+
+	Craton__Holdings *former = craton__holdings__unpack(NULL, value.size, value.data);
+	for (size_t i = 0; i < former->keys.len / ID_SIZE; i++)
+		letters[i] = (char)former->keys.data[i * ID_SIZE];
+	CU_ASSERT_STRING_EQUAL(letters, expected);
+
+	craton__holdings__free_unpacked(former, NULL);
+	buf_finish(&value);
+}
+
+static void key_that_a_successor_has_held_leaves_the_former_list_for_good(void)
+{
+	begin_with("6", "off");
+	publish_keys(2, "KLM");
+	write_member(1, "a", ADMITTED);
+	write_member(2, "b", CRATON__MEMBER_STAGE__MEMBER_REMOVED);
+	write_member(3, "b", ADMITTED);
+	publish_keys(1, "KLM");
+	check_former_keys(2, "KLM");
+
+	publish_keys(3, "JL");
+	publish_keys(3, "");
+	check_former_keys(2, "KM");
+
+	publish_keys(3, "KMN");
+	check_former_keys(2, "");
+	world_reopen(&cluster);
 }
 
 static void recovery_keeps_only_the_own_holdings_and_a_restore_keeps_none(void)
@@ -324,6 +374,7 @@ TESTS_WITH("store: holdings", NULL, cluster_end,
            SAY(publishing_needs_neither_votes_nor_an_audit_record_nor_a_backup),
            SAY(removed_member_has_no_holdings),
            SAY(removed_members_holdings_are_kept_only_behind_the_gate),
+           SAY(key_that_a_successor_has_held_leaves_the_former_list_for_good),
            SAY(recovery_keeps_only_the_own_holdings_and_a_restore_keeps_none),
            SAY(only_new_slots_beside_a_second_token_refuse_software_keys),
            SAY(allowing_the_copying_mechanisms_needs_votes),
