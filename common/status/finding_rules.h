@@ -293,6 +293,10 @@ RULE(FINDING_HOLDER_LOST, "holder_lost", NOTE, 0,
 	"does not hold $1, which the former member of that name held$2",
 	"put each key into a token of the new host, and run `cratond offer` there. Repeat `cratond "
 	"join` with --resident-module to add a second token")
+RULE(FINDING_KEY_MISSING, "key_missing", WARNING, 0,
+	"lacks $1$2",
+	"put each key back into that token with the maker's tools, or end its offer with `cratond "
+	"withdraw`; `cratond offers` on that host shows what the token has")
 RULE(FINDING_SECOND_TOKEN_OUT, "second_token_out", WARNING, TRAIT_FAILS,
 	"cannot use its second token: $1",
 	"check that token, and " SEE_LOG ". The node serves its other keys")

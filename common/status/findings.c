@@ -75,6 +75,8 @@ static const char *const standalone_remedies[FINDING_ID_COUNT] = {
 		"tools. If it is dead, run " REPLACE_HSM("NODE"),
 	[FINDING_HOLDER_LOST] = "put each key into its HSM with the maker's tools, and repeat "
 				"`cratond standalone`",
+	[FINDING_KEY_MISSING] = "put each key into that HSM with the maker's tools, and repeat "
+				"`cratond standalone`. `craton key detach` gives a key up",
 	[FINDING_SECOND_TOKEN_OUT] = "check the HSM and the connection to it, and " SEE_LOG
 				     ". " REPLACE_DEAD_HSM("$N"),
 	[FINDING_LAST_TOKEN] = "bring back the other HSM. If it is dead, run " REPLACE_HSM("NODE"),

@@ -448,6 +448,14 @@ static void judge_resident_keys(const struct judging *judging, const struct view
 	if (holdings && holdings->has_second_token && *holdings->trouble)
 		judge_report(judging, FINDING_SECOND_TOKEN_OUT, name, DETAILS(holdings->trouble));
 
+	if (holdings && holdings->missing && view_is_working_holder(view, node)) {
+		struct key_tally missing = { .keys = 0 };
+		key_tally_add(&missing, holdings->missing);
+		judge_report(judging, FINDING_KEY_MISSING, name,
+		             DETAILS(key_tally_format(&missing).text,
+		                     status_describe_second_token(holdings).text));
+	}
+
 	struct key_tally sole = view_find_sole_keys(view, node, false);
 	if (sole.keys && view_is_working_holder(view, node) && !standalone_has_one_token(view))
 		judge_report(judging, FINDING_LAST_HOLDER, name,

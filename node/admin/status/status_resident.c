@@ -2,6 +2,7 @@
  * particular members, their holders. Keys with the same holders are counted together, so the status
  * does not grow with the number of keys. */
 #include "common/base/array.h"
+#include "common/cryptoki/uri/uri.h"
 #include "node/admin/admin_private.h"
 #include "node/holders.h"
 #include "store/cluster/cluster_setting.h"
@@ -179,7 +180,7 @@ struct resident_report {
 	const struct holder_view *view;
 	const struct resident_entry *entries;
 	size_t count;
-	bool names_keys;
+	bool names_keys, is_standalone;
 	Craton__ResidentStatus *resident;
 };
 
@@ -306,6 +307,72 @@ static bool add_lost_holders(const struct resident_report *report)
 	return is_done;
 }
 
+/* ---- Missing keys */
+
+/* Returns true if the URI of `offer` names the key by its label or id. An offer of all keys does
+ * not tell which of them the member's token is meant to have. */
+static bool is_named_by(const Craton__OfferState *offer, const struct attribute_list *key)
+{
+	struct uri uri;
+	if (uri_parse(offer->uri, URI_SYNTAX_SETTING, &uri, NULL) != ERR_OK)
+		return false;
+	if (!uri.values[URI_OBJECT].is_set && !uri.values[URI_ID].is_set)
+		return false;
+	if (uri.class != URI_CLASS_ANY &&
+	    uri.class != attribute_list_ulong(key, CKA_CLASS, CKO_DATA))
+		return false;
+
+	struct bytes label = attribute_list_bytes(key, CKA_LABEL);
+	struct bytes id = attribute_list_bytes(key, CKA_ID);
+	return uri_value_matches(&uri.values[URI_OBJECT], label.data, label.size) &&
+	       uri_value_matches(&uri.values[URI_ID], id.data, id.size);
+}
+
+static bool is_offered_by_name(struct directory *directory, const Craton__ResidentSetup *setup,
+                               const struct resident_entry *entry)
+{
+	struct slot_record slot;
+	Craton__Object *object = NULL;
+	uint64_t version;
+	if (!setup || !setup->n_offers || directory_slot(directory, entry->slot, &slot) != ERR_OK ||
+	    directory_object(directory, entry->slot, &entry->id, &object, &version) != ERR_OK)
+		return false;
+
+	const struct attribute_list key = { object->attributes, object->n_attributes };
+	bool is_offered = false;
+	for (size_t i = 0; !is_offered && i < setup->n_offers; i++)
+		is_offered = strcmp(setup->offers[i]->slot_serial, slot.serial) == 0 &&
+		             is_named_by(setup->offers[i], &key);
+
+	craton__object__free_unpacked(object, NULL);
+	return is_offered;
+}
+
+/* Reports the keys that `member` lacks although it should hold them. On a standalone server those
+ * are all attached keys, and in a cluster those that its offers name. A token that is out of
+ * service is a finding of its own. */
+static bool add_missing_keys(const struct resident_report *report, const struct holder *member,
+                             Craton__MemberHoldings *out)
+{
+	if (*member->holdings->trouble)
+		return true;
+
+	for (size_t i = 0; i < report->count; i++) {
+		const struct resident_entry *entry = &report->entries[i];
+		if (holder_has_key(member, &entry->id))
+			continue;
+		if (!report->is_standalone &&
+		    !is_offered_by_name(report->directory, member->holdings->setup, entry))
+			continue;
+
+		if (!out->missing)
+			out->missing = message_create(&craton__holder_group__descriptor);
+		if (!out->missing || !count_key(report, entry, out->missing))
+			return false;
+	}
+	return true;
+}
+
 /* ---- The objects of a standalone server */
 
 struct copy_list {
@@ -380,10 +447,7 @@ static uint64_t count_copies(struct directory *directory, struct copy_list *copi
  */
 static bool add_object_count(const struct resident_report *report)
 {
-	uint64_t layout;
-	if (directory_cluster_setting(report->directory, SETTING_LAYOUT, &layout) != ERR_OK)
-		return false;
-	if (layout != LAYOUT_STANDALONE)
+	if (!report->is_standalone)
 		return true;
 
 	struct copy_list copies = { .items = NULL };
@@ -394,6 +458,21 @@ static bool add_object_count(const struct resident_report *report)
 	report->resident->objects = report->count + count_copies(report->directory, &copies);
 	free(copies.items);
 	return is_listed;
+}
+
+/* Adds the facts that exist only with attached keys. It sets `is_standalone`. */
+static bool add_key_facts(struct resident_report *report)
+{
+	uint64_t layout;
+	if (directory_cluster_setting(report->directory, SETTING_LAYOUT, &layout) != ERR_OK)
+		return false;
+	report->is_standalone = layout == LAYOUT_STANDALONE;
+
+	for (size_t i = 0; i < report->view->count; i++)
+		if (!add_missing_keys(report, &report->view->members[i],
+		                      report->resident->members[i]))
+			return false;
+	return add_object_count(report) && add_lost_holders(report);
 }
 
 bool resident_keys_describe(struct node *node, bool names_keys, Craton__Status *status)
@@ -411,10 +490,16 @@ bool resident_keys_describe(struct node *node, bool names_keys, Craton__Status *
 	if (count || view->count)
 		is_done = add_resident(node->directory, view, entries, count, names_keys, status);
 
-	const struct resident_report report = { node->directory, view,       entries,
-		                                count,           names_keys, status->resident };
+	struct resident_report report = {
+		.directory = node->directory,
+		.view = view,
+		.entries = entries,
+		.count = count,
+		.names_keys = names_keys,
+		.resident = status->resident,
+	};
 	if (is_done && count)
-		is_done = add_object_count(&report) && add_lost_holders(&report);
+		is_done = add_key_facts(&report);
 	holders_return(node->holders, view);
 
 	free(entries);

@@ -2,10 +2,12 @@
 needs = {
   'standalone': [teller_program, fault_token],
   'standalone-cases': [teller_program, fault_token],
+  'standalone-lost-key': fault_token,
   'standalone-new-keys': [teller_program, fault_token],
 }
 runs = {
   'standalone': { 'waits': 10 },
+  'standalone-lost-key': { 'in': ['standalone', 'integration'] },
   'standalone-new-keys': { 'waits': 10 },
 }
 

@@ -131,6 +131,18 @@ static void failed_second_token_is_reported_with_its_reason(void)
 	check_printed("\"hardware\":null");
 }
 
+static void missing_keys_are_a_warning_while_the_member_works(void)
+{
+	reset_holders();
+	holdings.missing = &group;
+	CHECK_STATUS_AND_PAGE("b:key_missing");
+	check_printed("b: lacks 2 resident keys (\"ca$1\" in slot 7, ...) in its second token;");
+	CU_ASSERT_FALSE(status_has_failure(cluster_view_listed(cluster.count)));
+
+	cluster_stop(1);
+	CHECK_STATUS_AND_PAGE("b:member_unreachable c:last_holder");
+}
+
 static void held_back_so_pins_are_reported(void)
 {
 	reset_holders();
@@ -158,5 +170,6 @@ TESTS("status resident", SAY(holder_that_is_down_or_without_token_does_not_count
       SAY(revoked_holder_does_not_count), SAY(status_fails_without_a_holder_but_not_with_one),
       SAY(draining_holder_is_no_reserve_for_draining_another),
       SAY(last_holder_is_known_while_it_is_down),
-      SAY(failed_second_token_is_reported_with_its_reason), SAY(held_back_so_pins_are_reported),
+      SAY(failed_second_token_is_reported_with_its_reason),
+      SAY(missing_keys_are_a_warning_while_the_member_works), SAY(held_back_so_pins_are_reported),
       SAY(hardware_is_claimed_only_for_the_resident_keys))

@@ -99,6 +99,7 @@ static const struct finding_place finding_places[] = {
 	{ "shared_host", "redundancy", CHECKUP_WARNING },
 	{ "one_host", "redundancy", CHECKUP_WARNING },
 	{ "holder_lost", "redundancy", CHECKUP_WARNING },
+	{ "key_missing", "redundancy", CHECKUP_WARNING },
 	{ "standalone_one_token", "redundancy", CHECKUP_WARNING },
 	{ "standalone_spread", CHECK_HEALTH, CHECKUP_WARNING },
 	{ "renewal_overdue", CHECK_HEALTH, CHECKUP_ERROR },
