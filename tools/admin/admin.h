@@ -320,6 +320,9 @@ struct admin_connection {
 	 * far beyond the request's timeout. */
 	bool is_patient;
 
+	/* True if the wait for a reply ends after a few seconds, whatever the request's timeout. */
+	bool is_brief;
+
 	/* The status fields of the last reply on this connection. */
 	struct reply_codes codes;
 };

@@ -1,6 +1,7 @@
 /* A call to any member: the order of the attempts, and whether a reply is current. */
 #include "tools/admin/client_private.h"
 #include "tools/admin/learned_members.h"
+#include "common/wire/requests.h"
 #include "common/wire/transport/tls_group.h"
 #include <stdio.h>
 #include <string.h>
@@ -22,6 +23,9 @@ struct admin_call {
 	bool is_tried[MEMBERS_MAX]; /* in this round */
 	bool has_seen_election;
 	bool has_timed_out;
+
+	/* True if an attempt was given up early (may_cut_short). */
+	bool was_cut_short;
 
 	/* True if a member in contact has not reached admin->index in the last attempt. */
 	bool doubts_index;
@@ -224,6 +228,17 @@ static enum err check_index(struct admin *admin, const struct client_member *mem
 	return doubt_check_member(admin, member, complaint);
 }
 
+/* A member sends heartbeats while its token hangs. So the first slow attempt at a change that needs
+ * any member's token is given up early, if there is another member. */
+static bool may_cut_short(const struct admin_call *call)
+{
+	const struct request_type *type = request_type(&call->request);
+	if (!call->request.has_other_member || call->has_timed_out)
+		return false;
+	return call->is_mutation && type->needs & NEEDS_SERVING && type->needs & NEEDS_REQUEST &&
+	       !type->awaits_token;
+}
+
 /* After one member has timed out, the request itself may be slow, so the next gets more time. */
 static enum err exchange_request(struct admin_call *call, struct admin_connection *connection,
                                  Craton__Reply **out, struct complaint *complaint)
@@ -232,9 +247,11 @@ static enum err exchange_request(struct admin_call *call, struct admin_connectio
 	if (call->has_timed_out && !member_mark_fits(&admin->demoted, connection->member))
 		connection->is_patient = true;
 
+	connection->is_brief = may_cut_short(call);
 	enum err err = admin_exchange(connection, &call->request, call->request.timeout_ms, out,
 	                              complaint);
 	if (err == ERR_TIMEOUT) {
+		call->was_cut_short |= connection->is_brief;
 		call->has_timed_out = true;
 		member_mark_set(&admin->demoted, connection->member->name);
 	}
@@ -397,6 +414,17 @@ static struct retry_result attempt_request(void *data, size_t position, struct c
 
 /* ---- the call */
 
+/* If no other member has served the request, the one that was cut short gets its whole time. */
+static enum err run_rounds(struct admin_call *call, struct complaint *complaint)
+{
+	enum err err = retry_run(&call->retry, attempt_request, call, complaint);
+	if (err == ERR_OK || call->retry.result.is_final || !call->was_cut_short)
+		return err;
+
+	call->retry = (struct retry){ .count = call->retry.count };
+	return retry_run(&call->retry, attempt_request, call, complaint);
+}
+
 static enum err run_call(struct admin *admin, const Craton__Request *request, bool is_mutation,
                          bool retries, Craton__Reply **out, struct complaint *complaint)
 {
@@ -414,7 +442,7 @@ static enum err run_call(struct admin *admin, const Craton__Request *request, bo
 	if (!request->timeout_ms)
 		call.request.timeout_ms = (uint32_t)admin->config.command_ms;
 	enum err err = call.retry.count
-	                       ? retry_run(&call.retry, attempt_request, &call, complaint)
+	                       ? run_rounds(&call, complaint)
 	                       : complain(complaint, ERR_CONFIG,
 	                                  "%s has no [member NAME] section; add one for each node",
 	                                  admin->config.file);

@@ -98,6 +98,9 @@ static enum err complain_of_silence(const struct client_member *member, enum err
 static deadline_ms limit_heartbeats(const struct admin_connection *connection,
                                     const Craton__Request *request)
 {
+	if (connection->is_brief)
+		return deadline_in(QUICK_PATIENCE_MS);
+
 	bool is_patient = connection->is_patient || request_type(request)->awaits_token;
 	int64_t overtime_ms = is_patient ? PATIENT_OVERTIME_MS : OVERTIME_MS;
 	return deadline_in(request->timeout_ms + overtime_ms);
