@@ -29,11 +29,14 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 {
 	const struct multipart *multipart = request->multipart;
 	int64_t command_ms = group->settings.command_ms;
+	bool may_hedge = !multipart && group->settings.may_hedge;
 
 	memset(call, 0, offsetof(struct call, attempts));
 	call->group = group;
 	call->kind = request_kind(&request->message);
-	call->is_hedged = timings[call->kind].is_hedged && !multipart && group->settings.may_hedge;
+	call->is_hedged = timings[call->kind].is_hedged && may_hedge;
+	call->hedges_stalls = may_hedge && !timings[call->kind].is_sent_once &&
+	                      (call->is_hedged || !request_seeks_primes(&request->message));
 	call->is_search = request_is_search(&request->message);
 	call->is_barrier = request_is_barrier(&request->message);
 	call->is_look = request->is_look;

@@ -34,6 +34,11 @@
  * generation, to a second member. */
 #define SILENCE_MS 1000
 
+/* An attempt has *stalled* when it has lasted this long beyond a few times its member's latency. A
+ * node sends heartbeats until its token counts as hung, which takes many seconds, so they do not
+ * show that a reply will come. The time exceeds a change's wait for a failed node's lease. */
+#define STALL_MS 1500
+
 /* A member whose round-trip time is unknown may take this much longer to connect than the nearest
  * known member would. After that, the call abandons the attempt and picks another member. */
 #define TRIAL_MS 10
@@ -60,6 +65,9 @@ struct attempt {
 	/* How long the reply may take before the call hedges by sending the request to a second
 	 * member. It is computed from the member's latency when the member is chosen. */
 	int64_t hedge_ms;
+
+	/* How long the reply may take before the attempt has stalled (STALL_MS). */
+	int64_t stall_ms;
 
 	/* The member's average latency at the time when it was chosen. */
 	int64_t usual_ms;
@@ -137,6 +145,9 @@ struct call {
 
 	/* True if the request may be sent to a second member merely because the first is slow. */
 	bool is_hedged;
+
+	/* True if the request may be sent to any further member once all attempts have stalled. */
+	bool hedges_stalls;
 
 	/* True if the request is a search (request_is_search). If a member marks its reply as
 	 * possibly stale, the call tries the other members before it accepts that reply. */

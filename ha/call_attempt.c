@@ -49,6 +49,7 @@ struct attempt *call_take(struct call *call, const struct call_step *step, int64
 	*attempt = (struct attempt){ .member = member,
 		                     .taken_us = now_us,
 		                     .hedge_ms = hedge_ms(call, member),
+		                     .stall_ms = STALL_MS + HEDGE_TIMES * member->latency_us / 1000,
 		                     .usual_ms = member->usual_us / 1000,
 		                     .timeout_ms = step->timeout_ms,
 		                     .duty = member->duty,

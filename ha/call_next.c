@@ -10,7 +10,10 @@ struct alive {
 	 * 0 if no attempt is alive. */
 	int64_t until_ms;
 
-	/* A hedge goes only to a member whose rank is below this one. */
+	/* The time from which all of them have stalled. */
+	int64_t stalled_at_ms;
+
+	/* Until then, a hedge goes only to a member whose rank is below this one. */
 	unsigned rank_end;
 
 	/* True if at least one of their members has sent a heartbeat. */
@@ -27,6 +30,7 @@ static struct alive find_alive(const struct call *call, int64_t now_ms)
 			continue;
 
 		alive.until_ms = max_of(alive.until_ms, until_ms);
+		alive.stalled_at_ms = max_of(alive.stalled_at_ms, attempt_stalls_at_ms(attempt));
 		unsigned rank = member_rank(attempt->member, call->index_min, now_ms);
 		alive.rank_end = (rank / RANKS_PER_DUTY + 1) * RANKS_PER_DUTY;
 		alive.is_working |= attempt->is_working;
@@ -235,10 +239,11 @@ static struct member *pick_member(const struct call *call, const struct alive *a
 {
 	const struct group *group = call->group;
 	bool is_hedge = alive->until_ms && !call->is_replacement;
+	bool has_stalled = is_hedge && call->hedges_stalls && now_us / 1000 >= alive->stalled_at_ms;
 	struct picking picking = {
 		.index_min = call->index_min,
 		.tried = call->tried | call->barred | members_at_it(call),
-		.rank_end = alive->rank_end,
+		.rank_end = has_stalled ? RANK_ANY : alive->rank_end,
 		.turn = group->turn,
 		.now_us = now_us,
 		.preferred = call->preferred,
@@ -246,7 +251,7 @@ static struct member *pick_member(const struct call *call, const struct alive *a
 
 	if (call->bound)
 		return call->has_sent ? NULL : call->bound;
-	if (is_hedge && (!call->is_hedged || group->hedge_credit < HEDGE_PRICE))
+	if (is_hedge && (!(call->is_hedged || has_stalled) || group->hedge_credit < HEDGE_PRICE))
 		return NULL;
 	if (call->hint)
 		return pick_holder(call, alive, picking, is_hedge);
@@ -376,6 +381,8 @@ static struct call_step wait_for_member(struct call *call, const struct alive *a
 		return pause_before_round(call, alive, now_ms);
 
 	call->next_at_ms = alive->until_ms;
+	if (call->hedges_stalls && now_ms < alive->stalled_at_ms)
+		call->next_at_ms = min_of(call->next_at_ms, alive->stalled_at_ms);
 	if (call->hint && now_ms < call->route.hedge_at_ms)
 		call->next_at_ms = min_of(call->next_at_ms, call->route.hedge_at_ms);
 	return wait_step(call, alive, now_ms);

@@ -78,6 +78,12 @@ static inline int64_t attempt_took_us(const struct attempt *attempt, int64_t now
 	return max_of(now_us - attempt->sent_us - attempt->own_delay_ms * 1000, 0);
 }
 
+/* Returns the time from which the attempt has stalled. */
+static inline int64_t attempt_stalls_at_ms(const struct attempt *attempt)
+{
+	return attempt->sent_us / 1000 + attempt->own_delay_ms + attempt->stall_ms;
+}
+
 /* Removes the attempt from the call and from its member's load. Returns a copy of the attempt. */
 static inline struct attempt end_attempt(struct call *call, struct attempt *attempt)
 {

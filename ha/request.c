@@ -22,6 +22,24 @@ bool request_is_search(const Craton__Request *request)
 	       is_kmip_read(request);
 }
 
+bool request_seeks_primes(const Craton__Request *request)
+{
+	const Craton__Mechanism *mechanism = request_get_mechanism(request);
+	if (!mechanism)
+		return false;
+
+	switch (mechanism->type) {
+	case CKM_RSA_PKCS_KEY_PAIR_GEN:
+	case CKM_RSA_X9_31_KEY_PAIR_GEN:
+	case CKM_DSA_PARAMETER_GEN:
+	case CKM_DH_PKCS_PARAMETER_GEN:
+	case CKM_X9_42_DH_PARAMETER_GEN:
+		return true;
+	default:
+		return false;
+	}
+}
+
 /* Each signature with a stateful hash-based key uses up one of the key's leaves. Two signatures
  * with the same leaf compromise the key (NIST SP 800-208, 7). */
 bool crypt_is_once(Craton__CryptKind kind, uint64_t mechanism)

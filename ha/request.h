@@ -152,6 +152,10 @@ static inline bool request_is_barrier(const Craton__Request *request)
 	       request->slot_info->is_barrier;
 }
 
+/* Returns true if `request` generates an RSA key or domain parameters. The search for their primes
+ * may take minutes in a healthy token. */
+bool request_seeks_primes(const Craton__Request *request);
+
 /* Returns true if a single-part or multi-part operation must never be repeated on another member
  * (REQUEST_ONCE). That applies to signing with the stateful mechanisms HSS, XMSS and XMSSMT, where
  * each signature uses up a part of the key. */

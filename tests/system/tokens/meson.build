@@ -1,6 +1,7 @@
 # Tokens that differ, among them stand-ins for other makers' HSMs. ../meson.build explains the tables.
 needs = {
   'domain-check': standin_token,
+  'hung': [teller_program, fault_token],
   'kinds-differ': standin_token,
   'memory': [bench, teller_program],
   'members-differ': [bench, craton_load, fault_token],
@@ -17,6 +18,7 @@ runs = {
   'domain-check': {},
   'so-pin': { 'in': ['integration'] },
   'kinds-differ': { 'in': ['integration'] },
+  'hung': { 'waits': 20 },
   'levels': {},
   # The slow token is asked for keys before it has made its samples.
   'makers': { 'run': ['cluster', 'kryoptic', 'opencryptoki,slow-pairs=300'], 'in': ['integration'], 'waits': 20 },

@@ -232,16 +232,68 @@ static void connecting_is_no_silence(void)
 	finish();
 }
 
+static struct request an_rsa_generation(void)
+{
+	static Craton__Mechanism mechanism;
+	static Craton__GenerateKeyPair body = CRATON__GENERATE_KEY_PAIR__INIT;
+	struct request request = REQUEST_INIT;
+
+	craton__mechanism__init(&mechanism);
+	mechanism.type = CKM_RSA_PKCS_KEY_PAIR_GEN;
+	body.mechanism = &mechanism;
+	request.message.body_case = CRATON__REQUEST__BODY_GENERATE_KEY_PAIR;
+	request.message.generate_key_pair = &body;
+	return request;
+}
+
 static void heartbeat_is_a_sign_of_life_for_two_and_a_half_seconds(void)
 {
 	start(2);
-	begin(a_long_mutation());
+	begin(an_rsa_generation());
 	struct attempt *attempt = sends_to(&members[0], CONNECTION_FRESH);
 	now_ms += HEARTBEAT_FIRST_MS;
 	call_heartbeat(attempt, now_ms);
 	CU_ASSERT_EQUAL(waits(), HEARTBEAT_MISSED_MS);
 	sends_to(&members[1], CONNECTION_FRESH);
 	finish();
+}
+
+/* Sends `request` to the first member, whose token hangs. Returns the time until the next step. */
+static int64_t wait_for_hung_token(struct request request)
+{
+	begin(request);
+	struct attempt *attempt = sends_to(&members[0], CONNECTION_FRESH);
+	now_ms += HEARTBEAT_FIRST_MS;
+	call_heartbeat(attempt, now_ms);
+	return HEARTBEAT_FIRST_MS + waits();
+}
+
+static void stalled_request_goes_to_a_standby_member_despite_heartbeats(void)
+{
+	struct request (*const kinds[])(void) = { a_read, a_short_mutation, a_long_mutation };
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+		start(2);
+		members[1].duty = CRATON__DUTY__DUTY_STANDBY;
+		CHECK_EQUAL(wait_for_hung_token(kinds[i]()), STALL_MS + 3);
+		replies(sends_to(&members[1], CONNECTION_FRESH), CRATON__FAULT__FAULT_NONE);
+		finish();
+
+		begin(kinds[i]());
+		sends_to(&members[1], CONNECTION_FRESH);
+		finish();
+	}
+}
+
+static void stalled_request_is_not_hedged_without_credit_or_with_hedging_off(void)
+{
+	for (int is_off = 0; is_off <= 1; is_off++) {
+		start(2);
+		group.settings.may_hedge = !is_off;
+		group.hedge_credit = is_off ? HEDGE_CREDIT_MAX : 0;
+		CHECK_EQUAL(wait_for_hung_token(a_short_mutation()),
+		            HEARTBEAT_FIRST_MS + HEARTBEAT_MISSED_MS);
+		finish();
+	}
 }
 
 /* ---- connections that were idle */
@@ -883,6 +935,8 @@ TESTS("ha call", SAY(era_above_the_index_of_its_member_is_not_adopted),
       SAY(lack_of_room_is_no_result_after_the_other_attempt_has_failed),
       SAY(refusal_is_no_result_of_a_mutation_that_may_have_been_committed_since),
       SAY(connecting_is_no_silence), SAY(heartbeat_is_a_sign_of_life_for_two_and_a_half_seconds),
+      SAY(stalled_request_goes_to_a_standby_member_despite_heartbeats),
+      SAY(stalled_request_is_not_hedged_without_credit_or_with_hedging_off),
       SAY(silent_idle_connection_is_replaced_for_every_kind_of_request),
       SAY(once_only_request_does_not_go_out_on_an_idle_connection),
       SAY(first_call_after_all_connections_were_forgotten_takes_less_than_a_second),
