@@ -320,13 +320,13 @@ static bool is_offered(const json_t *offered_keys, const json_t *key)
 	return false;
 }
 
-static enum err offer_on_given_nodes(struct standalone *server, const json_t *key)
+static enum err offer_on_all_nodes(struct standalone *server, const json_t *key)
 {
 	char *uri = standalone_format_key_uri(NULL, key);
 	enum err err = ERR_OK;
 
 	for (size_t i = 0; uri && err == ERR_OK && i < STANDALONE_TOKENS_MAX; i++)
-		if (server->nodes[i].given)
+		if (server->nodes[i].is_complete)
 			err = offer_on_node(server, &server->nodes[i], uri, NULL);
 
 	free(uri);
@@ -335,10 +335,17 @@ static enum err offer_on_given_nodes(struct standalone *server, const json_t *ke
 
 /* A backup has the records of the attached keys, but the offers were in the lost nodes' settings.
  */
-static enum err offer_restored_keys(struct standalone *server)
+enum err standalone_offer_restored_keys(struct standalone *server)
 {
-	struct path slot = path_format("%lld", (long long)server->record.slot);
+	const struct standalone_record *record = &server->record;
+	struct path slot = path_format("%lld", (long long)record->slot);
 	struct subcommand list, offered;
+
+	/* The first backup follows this step, and so shows that it is done. */
+	bool is_interrupted = record->is_restored && !record->is_backed_up &&
+	                      !server->options->backup;
+	if (!server->options->is_restore && !is_interrupted)
+		return ERR_OK;
 
 	standalone_init_admin(server, &list, "craton key list");
 	standalone_init_admin(server, &offered, "craton key offered");
@@ -353,7 +360,7 @@ static enum err offer_restored_keys(struct standalone *server)
 		const json_t *key = json_array_get(keys, i);
 		if (json_is_true(json_object_get(key, "resident")) &&
 		    !is_offered(json_object_get(offered.result, "keys"), key))
-			err = offer_on_given_nodes(server, key);
+			err = offer_on_all_nodes(server, key);
 	}
 
 	subcommand_release(&list);
@@ -386,7 +393,5 @@ enum err standalone_attach_keys(struct standalone *server)
 
 	if (err == ERR_OK && server->options->keys.count)
 		err = attach_named_keys(server);
-	if (err == ERR_OK && server->options->is_restore)
-		err = offer_restored_keys(server);
 	return err;
 }

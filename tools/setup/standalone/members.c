@@ -355,12 +355,15 @@ static enum err admit_node(struct standalone *server, struct subcommand *add,
 		if (err == ERR_OK || !act || !end || !strstr(act, "waits for approval"))
 			return err;
 
-		if (strcmp(shown.text, act) != 0)
-			fprintf(stderr,
-			        "The %.*s. This command waits for that; a repeated one would need "
-			        "new votes.\n",
-			        (int)(end - act), act);
+		if (strcmp(shown.text, act) == 0)
+			continue;
+
 		complain(&shown, ERR_OK, "%s", act);
+		standalone_explain_votes(server);
+		fprintf(stderr,
+		        "The %.*s. This command waits for that; a repeated one would need new "
+		        "votes. Applications can use the slot meanwhile.\n",
+		        (int)(end - act), act);
 	}
 }
 
@@ -466,6 +469,7 @@ static enum err add_spare(struct standalone *server, struct given_token *token)
 		unregister_spare(server, token->mark, &(struct complaint){ "" });
 
 	fprintf(stderr, "Setting up the spare token %s.\n", uri_redact(token->options.token).text);
+	standalone_explain_votes(server);
 	standalone_init_admin(server, &create, "craton spare create");
 	subcommand_add(&create, standalone_name_spare(token->mark).text);
 	subcommand_add_option(&create, "--dir", server->authority.text);
@@ -507,19 +511,46 @@ static enum err unregister_used_spare(struct standalone *server)
 	return standalone_save(server);
 }
 
+/* ---- All members */
+
+enum err standalone_add_founder(struct standalone *server)
+{
+	if (standalone_count_tokens(server))
+		return ERR_OK;
+	return add_node(server, server->tokens[0].node);
+}
+
+static bool is_pending(const struct given_token *token)
+{
+	return token->is_new && !(token->node && token->node->is_complete);
+}
+
+static bool lacks_witness(struct standalone *server)
+{
+	return standalone_count_tokens(server) % 2 == 0 &&
+	       !standalone_get_witness(server)->is_complete;
+}
+
+bool standalone_lacks_members(struct standalone *server)
+{
+	for (size_t i = 0; i < server->token_count; i++)
+		if (is_pending(&server->tokens[i]))
+			return true;
+	return lacks_witness(server);
+}
+
 enum err standalone_add_members(struct standalone *server)
 {
 	enum err err = ERR_OK;
 
 	for (size_t i = 0; err == ERR_OK && i < server->token_count; i++) {
 		struct given_token *token = &server->tokens[i];
-		if (!token->is_new || server->options->replace)
+		if (!is_pending(token))
 			continue;
 		err = token->node ? add_node(server, token->node) : add_spare(server, token);
 	}
 
-	struct standalone_node *witness = standalone_get_witness(server);
-	if (err == ERR_OK && standalone_count_tokens(server) % 2 == 0 && !witness->is_complete)
-		err = add_node(server, witness);
+	if (err == ERR_OK && lacks_witness(server))
+		err = add_node(server, standalone_get_witness(server));
 	return err == ERR_OK ? unregister_used_spare(server) : err;
 }

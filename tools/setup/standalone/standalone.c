@@ -4,6 +4,7 @@
 #include "node/daemon/daemon.h"
 #include "tools/setup/standalone/standalone_private.h"
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #define RENEWAL_UNIT "craton-certificate-renew@root"
@@ -67,6 +68,32 @@ static enum err stop_server(struct standalone *server)
 	return err;
 }
 
+static enum err open_slot(struct standalone *server)
+{
+	enum err err = standalone_set_up_slot(server);
+	if (err == ERR_OK)
+		err = standalone_write_client(server);
+	return err == ERR_OK ? standalone_offer_restored_keys(server) : err;
+}
+
+/* A further member may wait for votes, so a slot that exists is served first. The backups and the
+ * renewal are started again after the members, and only a failure there counts. */
+static enum err serve_before_votes(struct standalone *server)
+{
+	bool has_slot = server->record.slot || server->record.is_restored;
+	if (!has_slot || !standalone_lacks_members(server))
+		return ERR_OK;
+
+	enum err err = open_slot(server);
+	if (err != ERR_OK)
+		return err;
+
+	if (standalone_start_follower(server) != ERR_OK)
+		fprintf(stderr, "cratond: warning: %s\n", server->complaint.text);
+	start_renewal(server);
+	return ERR_OK;
+}
+
 static enum err set_up_server(struct standalone *server)
 {
 	static standalone_step *const steps[] = {
@@ -82,9 +109,10 @@ static enum err set_up_server(struct standalone *server)
 
 		standalone_save,
 		standalone_replace_token,
+		standalone_add_founder,
+		serve_before_votes,
 		standalone_add_members,
-		standalone_set_up_slot,
-		standalone_write_client,
+		open_slot,
 
 		/* No user gets the slot before its backups work. */
 		standalone_start_follower,
@@ -97,6 +125,9 @@ static enum err set_up_server(struct standalone *server)
 
 	for (size_t i = 0; err == ERR_OK && i < COUNT(steps); i++)
 		err = steps[i](server);
+
+	if (err != ERR_OK && strstr(server->complaint.text, "waits for approval"))
+		standalone_explain_votes(server);
 	return err;
 }
 

@@ -122,6 +122,9 @@ struct standalone {
 	/* True once this run has changed or started anything. */
 	bool is_changed;
 
+	/* True once standalone_explain_votes has run. */
+	bool has_explained_votes;
+
 	struct complaint complaint;
 };
 
@@ -233,8 +236,15 @@ bool standalone_is_working(const struct standalone *server, const struct standal
 
 /* ---- members.c: new nodes, and the spare token */
 
-/* Gives each new token its node, or makes it the spare token. Adds the witness beside two tokens.
- * The first node founds the cluster, or restores it. */
+/* Sets up the first token's node, which founds the cluster or restores it. Does nothing if the
+ * server has a node. */
+enum err standalone_add_founder(struct standalone *server);
+
+/* Returns true if standalone_add_members has a member to add, for which it may wait for votes. */
+bool standalone_lacks_members(struct standalone *server);
+
+/* Gives each further new token its node, or makes it the spare token. Adds the witness beside two
+ * tokens. */
 enum err standalone_add_members(struct standalone *server);
 
 /* The PIN that lets a sponsor's token hand over the domain keys. */
@@ -257,6 +267,12 @@ enum err standalone_find_sponsor(struct standalone *server, const struct standal
  * is "--" or "--from-". */
 void standalone_add_sponsor(struct subcommand *command, const struct standalone_sponsor *sponsor,
                             const char *prefix);
+
+/* ---- votes.c: approvals */
+
+/* Prints the steps that approvers need before they can vote, if there are any. A second call does
+ * nothing. */
+void standalone_explain_votes(struct standalone *server);
 
 /* ---- replacement.c: --replace */
 
@@ -292,6 +308,9 @@ enum err standalone_admit_users(struct standalone *server);
 /* Returns the URI of a key in the JSON of `craton key list`, which the caller frees. `token` is the
  * slot's label, or NULL. Returns NULL for an object that is no private or secret key. */
 char *standalone_format_key_uri(const char *token, const json_t *key);
+
+/* Finishes a restore by offering the resident keys that the slot has. That needs no votes. */
+enum err standalone_offer_restored_keys(struct standalone *server);
 
 /* Offers the keys of --keys on all nodes, and attaches those that all HSMs have. The node of a
  * given token also gets the offers of the other nodes. */
