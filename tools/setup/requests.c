@@ -66,6 +66,22 @@ bool setup_is_idle(const struct setup *setup)
 	return is_idle;
 }
 
+enum err setup_fetch_members(struct setup *setup, Craton__Reply **out)
+{
+	enum err err = send_request(setup, REQUEST_FOR_MEMBERS, MUTATION_MS, &(struct id){ { 0 } },
+	                            out);
+	if (err == ERR_OK && (*out)->body_case == CRATON__REPLY__BODY_MEMBER_LIST)
+		return ERR_OK;
+
+	reply_free(*out);
+	*out = NULL;
+	complain(&setup->complaint, ERR_CLOSED,
+	         "%s does not list the cluster's members; see `craton status`, and run this "
+	         "command again",
+	         setup->name);
+	return ERR_CLOSED;
+}
+
 /* Never replaced: a later cluster with the same domain keys does not know what the first one did
  * with them. */
 enum err setup_note_cluster(struct setup *setup)

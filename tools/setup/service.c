@@ -218,14 +218,15 @@ enum err setup_start_node(struct setup *setup)
 	return await_serving(setup, start_in_background(setup));
 }
 
-enum err setup_launch_node(struct setup *setup)
+enum err setup_launch_node(struct setup *setup, pid_t *child)
 {
 	struct path unit = name_unit(setup);
 	const char *argv[] = { "systemctl", "--quiet",    "--no-ask-password", "enable",
 		               "--now",     "--no-block", unit.text,           NULL };
 	const struct child systemctl = { .argv = argv, CHILD_FDS(-1, STDERR_FILENO) };
 
-	if (setup->has_systemd ? child_run(&systemctl) == 0 : start_in_background(setup) > 0)
+	*child = setup->has_systemd ? 0 : start_in_background(setup);
+	if (setup->has_systemd ? child_run(&systemctl) == 0 : *child > 0)
 		return ERR_OK;
 	return complain(&setup->complaint, ERR_IO, "%s cannot be started; try `%s`", setup->name,
 	                setup_format_start(setup).text);

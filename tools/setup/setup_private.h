@@ -723,6 +723,10 @@ enum node_progress { NODE_IS_SILENT, NODE_IS_STARTING, NODE_IS_SURVEYING, NODE_I
  * does not serve yet, `reason` receives what it is waiting for. */
 enum node_progress setup_query_node(const struct setup *setup, struct complaint *reason);
 
+/* Asks the running node for the cluster's members, including removed ones. After ERR_OK the caller
+ * frees *out with reply_free. Returns ERR_CLOSED on failure. */
+enum err setup_fetch_members(struct setup *setup, Craton__Reply **out);
+
 /* Records the certificates of the node and of the first administrator in the new cluster, so that
  * `craton certificate list` shows them. Does nothing unless the command is `init`. */
 enum err setup_record_certificates(struct setup *setup);
@@ -767,8 +771,9 @@ void setup_end_node(struct setup *setup);
 enum err setup_start_node(struct setup *setup);
 
 /* Starts a node that does not run, and enables its systemd service. It does not wait for the node,
- * which may need other nodes for a majority. */
-enum err setup_launch_node(struct setup *setup);
+ * which may need other nodes for a majority. Sets *child to the node's process, or to 0 under
+ * systemd. */
+enum err setup_launch_node(struct setup *setup, pid_t *child);
 
 /* Returns the shell command with which the operator can start the node. */
 struct path setup_format_start(const struct setup *setup);

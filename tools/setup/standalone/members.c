@@ -87,6 +87,7 @@ static void add_token(const struct standalone *server, struct subcommand *comman
 	subcommand_add_list(command, "--allow-usb", &options->allow_usb);
 }
 
+/* A lost node gets no further options, so that `join` keeps its settings and PINs. */
 static void prepare_node(const struct standalone *server, const struct standalone_node *node,
                          struct subcommand *command, const char *title)
 {
@@ -99,6 +100,9 @@ static void prepare_node(const struct standalone *server, const struct standalon
 	subcommand_add(command, "--open-socket");
 	subcommand_add_option(command, "--name", node->setup.name);
 	subcommand_add_option(command, "--dir", server->is_system ? NULL : server->folder.text);
+	if (node->is_lost)
+		return;
+
 	subcommand_add_option(command, "--address", LOOPBACK);
 	subcommand_add_option(command, "--listen", LOOPBACK);
 	subcommand_add_option(command, "--port", format_port(server, node, record->port).text);
@@ -118,8 +122,12 @@ static enum err complete_node(struct standalone *server, struct standalone_node 
 	if (err != ERR_OK)
 		return err;
 
+	if (!node->is_lost)
+		snprintf(node->mark, sizeof node->mark, "%s", node->given ? node->given->mark : "");
+
 	node->is_complete = true;
-	snprintf(node->mark, sizeof node->mark, "%s", node->given ? node->given->mark : "");
+	node->is_lost = false;
+	server->is_changed = true;
 	return standalone_save(server);
 }
 
@@ -367,19 +375,24 @@ static enum err admit_node(struct standalone *server, struct subcommand *add,
 	}
 }
 
+/* `member replace` also revokes the predecessor's certificate, and needs one approval, not two. */
 static void prepare_admission(const struct standalone *server, const struct standalone_node *node,
-                              const struct standalone_sponsor *sponsor, struct subcommand *add)
+                              const struct standalone_sponsor *sponsor, bool has_predecessor,
+                              struct subcommand *add)
 {
 	struct path port = format_port(server, node, server->record.port);
+	if (node->is_lost)
+		port = path_format("%u", (unsigned)node->setup.config.raft_listen.port);
 
-	standalone_init_admin(server, add, "craton member add");
+	standalone_init_admin(
+		server, add, has_predecessor ? "craton member replace --yes" : "craton member add");
 	subcommand_add(add, node->setup.name);
 	subcommand_add_option(add, "--address", path_format(LOOPBACK ":%s", port.text).text);
 	subcommand_add_option(add, "--through", sponsor->node->setup.name);
 	standalone_add_sponsor(add, sponsor, "--");
 
 	/* The owner has accepted this level when the token was tested. */
-	if (node->given && node->given->probe.level == DOMAIN_USER)
+	if (node->is_lost || (node->given && node->given->probe.level == DOMAIN_USER))
 		subcommand_add_option(add, "--accept-level", "user");
 }
 
@@ -397,13 +410,16 @@ static enum err join_cluster(struct standalone *server, struct standalone_node *
 	struct standalone_sponsor sponsor;
 	struct subcommand join, add;
 	struct secret *code = NULL;
+	bool has_predecessor = false;
 
-	enum err err = standalone_find_sponsor(server, NULL, &sponsor);
+	enum err err = standalone_find_sponsor(server, node, &sponsor);
+	if (err == ERR_OK)
+		err = standalone_find_predecessor(server, sponsor.node, node, &has_predecessor);
 	if (err != ERR_OK)
 		return err;
 
 	prepare_node(server, node, &join, "cratond join");
-	prepare_admission(server, node, &sponsor, &add);
+	prepare_admission(server, node, &sponsor, has_predecessor, &add);
 	join.has_pipe = !is_enrolled(node);
 
 	err = subcommand_start(&join, &server->complaint);
@@ -437,6 +453,30 @@ static enum err add_node(struct standalone *server, struct standalone_node *node
 	enum err err = standalone_count_tokens(server) ? join_cluster(server, node)
 	                                               : found_cluster(server, node);
 	return err == ERR_OK ? complete_node(server, node) : err;
+}
+
+/* ---- Lost nodes */
+
+/* `join` would take a node with a [founder] section for a cluster that was founded by mistake. */
+static enum err rejoin_node(struct standalone *server, struct standalone_node *node)
+{
+	fprintf(stderr, "Setting up node %s again.\n", node->setup.name);
+	if (setup_remove_founder(&node->setup) != ERR_OK)
+		return complain(&server->complaint, ERR_IO, "%s", node->setup.complaint.text);
+
+	enum err err = join_cluster(server, node);
+	return err == ERR_OK ? complete_node(server, node) : err;
+}
+
+/* A node whose HSM is dead must not hold up the others. The trial reports it. */
+static void rejoin_lost_nodes(struct standalone *server)
+{
+	for (size_t i = 0; i <= STANDALONE_TOKENS_MAX; i++) {
+		struct standalone_node *node = &server->nodes[i];
+		if (node->is_lost && rejoin_node(server, node) != ERR_OK)
+			fprintf(stderr, "cratond: warning: node %s has not joined: %s\n",
+			        node->setup.name, server->complaint.text);
+	}
 }
 
 /* ---- The spare token */
@@ -536,6 +576,10 @@ bool standalone_lacks_members(struct standalone *server)
 	for (size_t i = 0; i < server->token_count; i++)
 		if (is_pending(&server->tokens[i]))
 			return true;
+
+	for (size_t i = 0; i <= STANDALONE_TOKENS_MAX; i++)
+		if (server->nodes[i].is_lost)
+			return true;
 	return lacks_witness(server);
 }
 
@@ -543,6 +587,7 @@ enum err standalone_add_members(struct standalone *server)
 {
 	enum err err = ERR_OK;
 
+	rejoin_lost_nodes(server);
 	for (size_t i = 0; err == ERR_OK && i < server->token_count; i++) {
 		struct given_token *token = &server->tokens[i];
 		if (!is_pending(token))

@@ -1,5 +1,6 @@
 /* Starts and stops the server's nodes. */
 #include "common/base/array.h"
+#include "common/base/child.h"
 #include "common/base/clock.h"
 #include "common/base/state/state_folder.h"
 #include "node/daemon/daemon.h"
@@ -87,7 +88,7 @@ enum err standalone_await_leftovers(struct standalone *server)
 
 	for (size_t i = 0; err == ERR_OK && i < COUNT(server->nodes); i++) {
 		struct standalone_node *node = &server->nodes[i];
-		if (node->is_complete)
+		if (node->is_complete && !node->is_lost)
 			continue;
 
 		/* A node in the background is ended too, because it may be ending already. */
@@ -101,7 +102,8 @@ enum err standalone_await_leftovers(struct standalone *server)
 	return err;
 }
 
-static void await_node(const struct standalone_node *node, deadline_ms deadline)
+/* `child` is the node's process if this command has started it, and otherwise 0. */
+static void await_node(const struct standalone_node *node, pid_t child, deadline_ms deadline)
 {
 	for (;; poll(NULL, 0, POLL_MS)) {
 		enum node_progress progress = setup_query_node(&node->setup,
@@ -110,19 +112,21 @@ static void await_node(const struct standalone_node *node, deadline_ms deadline)
 			deadline = deadline_in(START_MS);
 		if (progress == NODE_IS_SERVING || deadline_passed(deadline))
 			return;
+		if (child && child_has_ended(child, NULL))
+			return;
 
 		/* A node that is still to be admitted cannot serve. */
-		if (progress == NODE_IS_STARTING && !node->is_complete)
+		if (progress == NODE_IS_STARTING && (!node->is_complete || node->is_lost))
 			return;
 	}
 }
 
-static enum err launch_node(struct standalone *server, struct standalone_node *node)
+static enum err launch_node(struct standalone *server, struct standalone_node *node, pid_t *child)
 {
 	fprintf(stderr, "Starting node %s.\n", node->setup.name);
 	server->is_changed = true;
 
-	enum err err = setup_launch_node(&node->setup);
+	enum err err = setup_launch_node(&node->setup, child);
 	if (err != ERR_OK)
 		server->complaint = node->setup.complaint;
 	return err;
@@ -137,18 +141,25 @@ static bool needs_start(const struct standalone_node *node)
 	       !node_id_is_removed(config) && !setup_is_running(&node->setup);
 }
 
+static bool is_any_node(const struct standalone_node *node)
+{
+	return node->setup.config.file != NULL;
+}
+
 /* A node that does not come to serve is reported at the end, by the trial. The others may still
  * take the changes of this run. */
-enum err standalone_start_nodes(struct standalone *server)
+static enum err start_chosen(struct standalone *server,
+                             bool (*is_chosen)(const struct standalone_node *))
 {
+	pid_t children[COUNT(server->nodes)] = { 0 };
 	bool is_launched[COUNT(server->nodes)] = { false };
 	bool needs_wait = false;
 
 	for (size_t i = 0; i < COUNT(server->nodes); i++) {
-		if (!needs_start(&server->nodes[i]))
+		if (!is_chosen(&server->nodes[i]) || !needs_start(&server->nodes[i]))
 			continue;
 
-		enum err err = launch_node(server, &server->nodes[i]);
+		enum err err = launch_node(server, &server->nodes[i], &children[i]);
 		if (err != ERR_OK)
 			return err;
 		is_launched[i] = needs_wait = true;
@@ -157,11 +168,19 @@ enum err standalone_start_nodes(struct standalone *server)
 	deadline_ms deadline = deadline_in(START_MS);
 	for (size_t i = 0; needs_wait && i < COUNT(server->nodes); i++) {
 		const struct standalone_node *node = &server->nodes[i];
+		bool is_member = node->is_complete && !node->is_lost && is_chosen(node);
 
-		if (is_launched[i] || node->is_complete)
-			await_node(node, deadline);
+		if (is_launched[i] || (is_member && setup_is_running(&node->setup)))
+			await_node(node, children[i], deadline);
 	}
-	return ERR_OK;
+	return standalone_review_members(server);
+}
+
+/* A recovered node starts first, because the nodes that it has removed must never start again. */
+enum err standalone_start_nodes(struct standalone *server)
+{
+	enum err err = start_chosen(server, standalone_is_alone);
+	return err == ERR_OK ? start_chosen(server, is_any_node) : err;
 }
 
 enum err standalone_start_node(struct standalone *server, struct standalone_node *node)

@@ -99,9 +99,9 @@ static enum err set_up_server(struct standalone *server)
 	static standalone_step *const steps[] = {
 		standalone_await_leftovers,
 		standalone_check_request,
+		standalone_start_nodes,
 		standalone_assign_tokens,
 		standalone_check_backup,
-		standalone_start_nodes,
 		standalone_check_cluster,
 		standalone_check_replacement,
 		standalone_probe_tokens,

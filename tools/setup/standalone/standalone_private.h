@@ -9,6 +9,9 @@
  *                    token. Otherwise the node keeps its own keys in SoftHSM, and uses
  *                    the HSM only for existing keys (docs/resident.md).
  *   given token      A token that the command line names.
+ *   lost node        A node of the record whose state is gone, or belongs to a member that the
+ *                    cluster has replaced or was recovered without. It joins again with its
+ *                    settings and its HSM.
  *   sponsor          The node whose token hands the domain keys to another token. */
 #pragma once
 #include "tools/setup/setup_private.h"
@@ -86,6 +89,9 @@ struct standalone_node {
 	/* True if the node has become a member. The record lists such nodes, with their marks. */
 	bool is_complete;
 	char mark[TOKEN_MARK_SIZE];
+
+	/* True if the node is complete, but lost. */
+	bool is_lost;
 
 	/* The given token that is the node's HSM, or NULL. */
 	struct given_token *given;
@@ -218,7 +224,8 @@ pid_t standalone_find_lock_holder(struct path file);
 /* Waits a limited time until the commands that a killed run has started have ended. */
 enum err standalone_await_leftovers(struct standalone *server);
 
-/* Starts the nodes that do not run, and waits a limited time for them to serve. */
+/* Starts the members that do not run, and waits a limited time for them to serve. It calls
+ * standalone_review_members before and afterwards. */
 enum err standalone_start_nodes(struct standalone *server);
 
 /* Starts one node, and waits until it serves. */
@@ -234,6 +241,20 @@ bool standalone_is_serving(const struct standalone_node *node);
  */
 bool standalone_is_working(const struct standalone *server, const struct standalone_node *node);
 
+/* ---- membership.c: the cluster's list of members */
+
+/* Returns true if the node has met no other since it has founded or recovered the cluster. */
+bool standalone_is_alone(const struct standalone_node *node);
+
+/* Stops each node that the cluster has removed. Such a node is no longer complete if the owner has
+ * removed it, and is otherwise lost. Does nothing while no node serves. */
+enum err standalone_review_members(struct standalone *server);
+
+/* Sets *out to true if `node` takes the place of another member of its name, which may be a
+ * removed one. `sponsor` must serve. */
+enum err standalone_find_predecessor(struct standalone *server, struct standalone_node *sponsor,
+                                     const struct standalone_node *node, bool *out);
+
 /* ---- members.c: new nodes, and the spare token */
 
 /* Sets up the first token's node, which founds the cluster or restores it. Does nothing if the
@@ -243,8 +264,8 @@ enum err standalone_add_founder(struct standalone *server);
 /* Returns true if standalone_add_members has a member to add, for which it may wait for votes. */
 bool standalone_lacks_members(struct standalone *server);
 
-/* Gives each further new token its node, or makes it the spare token. Adds the witness beside two
- * tokens. */
+/* Lets the lost nodes join again. Gives each further new token its node, or makes it the spare
+ * token. Adds the witness beside two tokens. */
 enum err standalone_add_members(struct standalone *server);
 
 /* The PIN that lets a sponsor's token hand over the domain keys. */

@@ -2,8 +2,8 @@
 #include "common/base/array.h"
 #include "common/base/child.h"
 #include "common/base/file.h"
+#include "common/base/state/state_folder.h"
 #include "common/cryptoki/uri/uri.h"
-#include "node/daemon/node_id.h"
 #include "tools/setup/standalone/standalone_private.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -159,7 +159,12 @@ static const struct config_group record_groups[] = {
 	{ .kind = NULL },
 };
 
-/* A node that `craton member remove` has removed counts as absent, and its name is free. */
+static bool lacks_state(const struct setup *setup)
+{
+	return !state_folder_is_claimed(setup->config.state_folder) ||
+	       path_exists(setup_marker(setup, "join"));
+}
+
 static enum err take_node(struct standalone *server, const struct stored_node *stored)
 {
 	for (size_t i = 0; i < COUNT(server->nodes); i++) {
@@ -167,8 +172,8 @@ static enum err take_node(struct standalone *server, const struct stored_node *s
 		if (strcmp(node->setup.name, stored->name) != 0)
 			continue;
 
-		node->is_complete = node->setup.config.file &&
-		                    !node_id_is_removed(&node->setup.config);
+		node->is_complete = node->setup.config.file != NULL;
+		node->is_lost = node->is_complete && lacks_state(&node->setup);
 		if (strcmp(stored->mark, NO_MARK) != 0)
 			snprintf(node->mark, sizeof node->mark, "%s", stored->mark);
 		return ERR_OK;

@@ -144,6 +144,17 @@ static struct complaint describe_silence(const struct standalone *server, const 
 	return problem;
 }
 
+static struct complaint describe_loss(const struct standalone_node *node)
+{
+	struct complaint problem;
+
+	complain(&problem, ERR_OK,
+	         "it has not joined the cluster again. Correct the cause above, and repeat this "
+	         "command. To give it up, run `craton member remove %s`, and move %s away",
+	         node->setup.name, node->setup.folder.text);
+	return problem;
+}
+
 static struct complaint find_problem(const struct trial *trial, const struct setup *setup)
 {
 	const char *node = setup->name;
@@ -179,7 +190,8 @@ static void try_token(struct trial *trial, const struct standalone_node *node)
 		return;
 	}
 
-	struct complaint problem = find_problem(trial, &node->setup);
+	struct complaint problem = node->is_lost ? describe_loss(node)
+	                                         : find_problem(trial, &node->setup);
 	size_t count = count_held_keys(trial, name, &problem);
 
 	json_t *entry = json_append(json_result_list("tokens"), json_object());
