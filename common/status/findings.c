@@ -60,6 +60,8 @@ static const char *const standalone_remedies[FINDING_ID_COUNT] = {
 	[FINDING_TOKEN_HANGS] = "check the HSM and the connection to it. " REPLACE_DEAD_HSM("$N"),
 	[FINDING_NEEDS_ENROLMENT] = "check `[token] uri` and the PIN. If the token was wiped or "
 				    "replaced, run " REPLACE_HSM("$N"),
+	[FINDING_STATE_DAMAGED] = "if this lasts, check the disk, and " SEE_LOG
+				  ". `cratond standalone --replace $N` gives the node a new state",
 	[FINDING_DISK_UNRELIABLE] = "replace the server's disk, which all nodes share; see "
 				    "standalone.md for the loss of the server",
 	[FINDING_NOT_A_MEMBER] = REPEAT_STANDALONE,

@@ -13,6 +13,9 @@ from resident import OwnerToken
 SLOT, SLOT_PIN, SO_PIN = "web", "13571357", "87654321"
 PORT_BLOCK = 10
 
+# The exit status while a token or a node fails.
+UNAVAILABLE = 69
+
 
 def reserve_port_blocks():
     """Sockets that keep two blocks of ports from other servers, by the method of tools/setup/standalone/request.c."""
@@ -65,10 +68,10 @@ class Server:
     def name_hsms(self, *hsms, has_so_pin=False):
         return self.module + [word for hsm in hsms for word in hsm.list_options(has_so_pin=has_so_pin)]
 
-    def set_up(self, *options):
+    def set_up(self, *options, statuses=(0,)):
         """The command's JSON, with its messages as "text"."""
         done = subprocess.run([*self.command, "--json", *options], stdin=subprocess.DEVNULL, capture_output=True, text=True, start_new_session=True)
-        must(done.returncode == 0, f"standalone {' '.join(options)}: status {done.returncode}: {done.stderr}")
+        must(done.returncode in statuses, f"standalone {' '.join(options)}: status {done.returncode}: {done.stderr}")
         return json.loads(done.stdout) | {"text": done.stderr}
 
     def refuse(self, reason, *options):
@@ -87,7 +90,7 @@ class Server:
 
     def await_tokens(self, *working):
         """Waits until the command reports exactly these nodes' HSMs as working."""
-        until(f"the HSMs of {working} work", lambda: tuple(token["node"] for token in self.set_up()["tokens"] if token["works"]), working.__eq__)
+        until(f"the HSMs of {working} work", lambda: tuple(token["node"] for token in self.set_up(statuses=(0, UNAVAILABLE))["tokens"] if token["works"]), working.__eq__)
 
     def read_environment(self):
         """The variables for an application of the tests or the bench."""

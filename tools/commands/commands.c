@@ -304,7 +304,8 @@ static const struct option option_rows[] = {
 	ROW(standalone.is_restore, "restore", NULL,
 	    "bring a lost server back from the folder of --backup and one of its HSMs"),
 	ROW(standalone.replace, "replace", "NODE",
-	    "give this node the --token in place of its dead HSM"),
+	    "give this node the --token in place of its dead HSM, or a new state in place of a "
+	    "damaged one"),
 	ROW(standalone.is_stop, "stop", NULL,
 	    "stop the server until the next run; it keeps all files"),
 	/* For processes that start this one: `domain enroll --from`, the node that admits a token,

@@ -1,10 +1,12 @@
-/* Gives a node another HSM. The node keeps its state and its membership, so this works for a
- * server's only node too. */
+/* Gives a node another HSM, or a new state. With another HSM, the node keeps its state and its
+ * membership, so that works for a server's only node too. A new state comes from the other nodes.
+ */
 #include "common/base/clock.h"
 #include "common/base/config/config_edit.h"
 #include "common/base/file.h"
 #include "common/base/pin/pin_input.h"
 #include "common/base/write/draft.h"
+#include "tools/setup/former_state.h"
 #include "tools/setup/standalone/standalone_private.h"
 #include <string.h>
 
@@ -24,7 +26,85 @@ static const struct hsm_names *get_names(const struct standalone *server)
 	return server->record.has_new_keys ? &own_names : &second_names;
 }
 
+/* ---- A new state */
+
+static bool has_damage(const struct standalone *server, const struct standalone_node *node)
+{
+	struct subcommand status;
+	standalone_init_admin(server, &status, "craton status");
+	subcommand_query(&status, "members", &(struct complaint){ "" });
+
+	const json_t *member = standalone_find_member(status.result, node);
+	bool is_damaged = *subcommand_get_text(json_object_get(member, "damage"), "unrepaired");
+	subcommand_release(&status);
+	return is_damaged;
+}
+
+/* Returns true if the node fails, and its HSM does not explain that. */
+static bool is_broken(const struct standalone *server, const struct standalone_node *node)
+{
+	bool needs_hsm = server->record.has_new_keys && !node->setup.is_witness;
+	if (!setup_is_running(&node->setup) || has_damage(server, node))
+		return true;
+	return !needs_hsm && !standalone_is_serving(node);
+}
+
+/* Without a majority of the others, this node's state may be the best one that is left. */
+static enum err check_majority(struct standalone *server, const struct standalone_node *node)
+{
+	size_t voters = 0, others = 0;
+
+	for (size_t i = 0; i <= STANDALONE_TOKENS_MAX; i++) {
+		const struct standalone_node *other = &server->nodes[i];
+		voters += other->is_complete;
+		others += other != node && other->is_complete && !other->is_lost &&
+		          setup_is_running(&other->setup);
+	}
+	if (2 * others > voters)
+		return ERR_OK;
+
+	return complain(&server->complaint, ERR_CONFIG,
+	                "node %s cannot get a new state, because the other nodes that run are no "
+	                "majority; its state was not changed. See \"When something dies\" in "
+	                "standalone.md",
+	                node->setup.name);
+}
+
+/* The sponsor's PIN is asked for first, so that a refusal leaves the state in its place. */
+static enum err set_state_aside(struct standalone *server, struct standalone_node *node)
+{
+	struct standalone_sponsor sponsor;
+
+	enum err err = check_majority(server, node);
+	if (err == ERR_OK)
+		err = standalone_find_sponsor(server, node, &sponsor);
+	if (err == ERR_OK)
+		err = standalone_stop_node(server, node);
+	if (err == ERR_OK)
+		err = former_state_set_aside(&node->setup.config, &server->complaint);
+	if (err != ERR_OK)
+		return err;
+
+	node->is_lost = server->is_changed = true;
+	return standalone_read_node(server, node);
+}
+
 /* ---- The checks */
+
+static enum err check_without_token(struct standalone *server, const struct standalone_node *node)
+{
+	if (node->is_lost || server->needs_new_state)
+		return ERR_OK;
+
+	if (!node->setup.is_witness && !standalone_is_working(server, node))
+		return complain(&server->complaint, ERR_CONFIG,
+		                "node %s runs, but its token %s does not work, and nothing was "
+		                "changed; name that HSM or a new one with --token",
+		                node->setup.name, standalone_name_hsm(server, node).text);
+
+	server->needs_new_state = server->options->is_force;
+	return ERR_OK;
+}
 
 static bool has_other_working_node(const struct standalone *server,
                                    const struct standalone_node *node)
@@ -70,8 +150,13 @@ static enum err compare_pin(struct standalone *server, struct given_token *token
 enum err standalone_check_replacement(struct standalone *server)
 {
 	struct given_token *token = &server->tokens[0];
-	if (!server->options->replace)
+	const struct standalone_node *node = server->replaced;
+	if (!node)
 		return ERR_OK;
+
+	server->needs_new_state = !node->is_lost && is_broken(server, node);
+	if (!server->token_count)
+		return check_without_token(server, node);
 	if (token->options.is_softhsm)
 		return complain(
 			&server->complaint, ERR_CONFIG,
@@ -269,13 +354,10 @@ static enum err switch_token(struct standalone *server, struct given_token *toke
 	return err == ERR_OK ? standalone_read_node(server, node) : err;
 }
 
-enum err standalone_replace_token(struct standalone *server)
+/* It leaves the node stopped. */
+static enum err replace_hsm(struct standalone *server, struct given_token *token)
 {
-	struct given_token *token = &server->tokens[0];
 	struct standalone_sponsor sponsor;
-	if (!server->options->replace || !token->is_new)
-		return ERR_OK;
-
 	struct standalone_node *node = token->node;
 	bool needs_keys = server->record.has_new_keys && !token->probe.has_domain;
 	enum err err = ERR_OK;
@@ -300,5 +382,25 @@ enum err standalone_replace_token(struct standalone *server)
 		fprintf(stderr,
 		        "The old token keeps the domain keys. Before it leaves your hands, see "
 		        "\"Clearing a token\" in tokens.md.\n");
-	return standalone_start_node(server, node);
+	return ERR_OK;
+}
+
+enum err standalone_replace_token(struct standalone *server)
+{
+	struct standalone_node *node = server->replaced;
+	if (!node)
+		return ERR_OK;
+
+	bool has_new_hsm = node->given && node->given->is_new;
+	enum err err = has_new_hsm ? replace_hsm(server, node->given) : ERR_OK;
+	if (err != ERR_OK || node->is_lost)
+		return err;
+
+	/* The former HSM or its PIN may have been all that kept the node from starting. */
+	if (has_new_hsm && (server->record.has_new_keys || !server->needs_new_state)) {
+		err = standalone_start_node(server, node);
+		if (err != ERR_CONFIG)
+			return err;
+	}
+	return server->needs_new_state ? set_state_aside(server, node) : err;
 }

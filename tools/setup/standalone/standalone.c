@@ -154,6 +154,14 @@ int standalone_run(const struct standalone_options *options, const struct setup_
 
 	json_put_bool(json_result(), "changed", server->is_changed);
 	int status = exit_report(err, &server->complaint);
+
+	/* A script needs the trial's report most when something fails. */
+	if (err != ERR_OK && json_object_get(json_result(), "tokens")) {
+		json_put_text(json_result(), "error", server->complaint.text);
+		json_put_signed(json_result(), "exit_status", status);
+		json_result_print();
+	}
+
 	standalone_release(server);
 	free(server);
 	return status;

@@ -116,6 +116,11 @@ struct standalone {
 	struct given_token tokens[STANDALONE_TOKENS_MAX + 1];
 	size_t token_count;
 
+	/* The node that --replace names, or NULL. `needs_new_state` is true if its state or its own
+	 * SoftHSM token may be what keeps it from serving. */
+	struct standalone_node *replaced;
+	bool needs_new_state;
+
 	/* The backup that --restore restores. */
 	struct path restored_file;
 
@@ -176,6 +181,9 @@ struct hsm_settings standalone_get_hsm(const struct standalone *server,
 /* Returns the label of the node's HSM for messages, or its URI if that is more than a label. */
 struct path standalone_name_hsm(const struct standalone *server,
                                 const struct standalone_node *node);
+
+/* Returns the node's object in the JSON of `craton status`, or NULL. */
+const json_t *standalone_find_member(const json_t *status, const struct standalone_node *node);
 
 /* Returns `cratond standalone`, with --dir if the server needs that, for advice. */
 struct path standalone_format_command(const struct standalone *server);
@@ -298,10 +306,12 @@ void standalone_explain_votes(struct standalone *server);
 /* ---- replacement.c: --replace */
 
 /* Refuses to replace a working HSM without --force, and always if it is the only one. Clears the
- * given token's `is_new` if the node works with that token and its PIN already. */
+ * given token's `is_new` if the node works with that token and its PIN already. Sets
+ * server->needs_new_state. */
 enum err standalone_check_replacement(struct standalone *server);
 
-/* Gives the node that --replace names the given token in place of its HSM. */
+/* Gives the node that --replace names the given token in place of its HSM. If the node needs
+ * a new state, this sets the old one aside, and leaves the node lost. */
 enum err standalone_replace_token(struct standalone *server);
 
 /* ---- slot.c: the applications' slot and users */

@@ -103,6 +103,17 @@ struct path standalone_name_spare(const char *mark)
 	return path_format("spare-%.7s", *mark ? mark : NO_MARK);
 }
 
+/* The administrator's settings list no witness, so it is among the unnamed members. */
+const json_t *standalone_find_member(const json_t *status, const struct standalone_node *node)
+{
+	const char *name = node->setup.name;
+	const json_t *member = subcommand_find_item(json_object_get(status, "members"), "name",
+	                                            name);
+
+	return member ? member
+	              : subcommand_find_item(json_object_get(status, "unnamed"), "name", name);
+}
+
 static enum err open_node(struct standalone *server, struct standalone_node *node, const char *name)
 {
 	node->options = (struct setup_options){ .name = name,

@@ -441,6 +441,14 @@ const char *subcommand_get_text(const json_t *object, const char *name)
 	return text ? text : "";
 }
 
+const json_t *subcommand_find_item(const json_t *array, const char *name, const char *text)
+{
+	for (size_t i = 0; i < json_array_size(array); i++)
+		if (strcmp(subcommand_get_text(json_array_get(array, i), name), text) == 0)
+			return json_array_get(array, i);
+	return NULL;
+}
+
 bool subcommand_has_text(const json_t *array, const char *text)
 {
 	for (size_t i = 0; i < json_array_size(array); i++) {

@@ -106,5 +106,8 @@ void subcommand_rename_options(char *text);
 /* Returns the string `name` of a JSON object, or an empty string. `object` may be NULL. */
 const char *subcommand_get_text(const json_t *object, const char *name);
 
+/* Returns the first object of the JSON array whose string `name` is `text`, or NULL. */
+const json_t *subcommand_find_item(const json_t *array, const char *name, const char *text);
+
 /* Returns true if the JSON array has the string `text`. `array` may be NULL. */
 bool subcommand_has_text(const json_t *array, const char *text);

@@ -47,10 +47,10 @@ static enum err read_tokens(struct standalone *server)
 	if (count > STANDALONE_TOKENS_MAX)
 		return complain(&server->complaint, ERR_CONFIG,
 		                "a standalone server has at most %d tokens", STANDALONE_TOKENS_MAX);
-	if (options->replace && (count != 1 || options->spare))
+	if (options->replace && (count > 1 || options->spare))
 		return complain(&server->complaint, ERR_CONFIG,
-		                "--replace takes one --token, which names the new HSM, and no "
-		                "--spare");
+		                "--replace takes at most one --token, which names the new HSM, and "
+		                "no --spare");
 	if (options->spare && (server->common->is_softhsm || server->record.is_softhsm))
 		return complain(&server->complaint, ERR_CONFIG,
 		                "--softhsm creates no spare token; use `craton spare create`");
@@ -144,20 +144,26 @@ static enum err assign_replacement(struct standalone *server)
 	struct given_token *token = &server->tokens[0];
 	const char *name = server->options->replace;
 
-	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++) {
-		struct standalone_node *node = &server->nodes[i];
-		if (!node->is_complete || strcmp(node->setup.name, name) != 0)
-			continue;
+	for (size_t i = 0; i <= STANDALONE_TOKENS_MAX; i++)
+		if (server->nodes[i].is_complete && strcmp(server->nodes[i].setup.name, name) == 0)
+			server->replaced = &server->nodes[i];
 
-		token->node = node;
-		token->is_new = true;
-		node->given = token;
+	if (!server->replaced)
+		return complain(&server->complaint, ERR_CONFIG,
+		                "--replace %.64s: this server has no such node; `%s` lists each "
+		                "token with its node",
+		                name, standalone_format_command(server).text);
+	if (!server->token_count)
 		return ERR_OK;
-	}
-	return complain(&server->complaint, ERR_CONFIG,
-	                "--replace %.64s: this server has no such node with a token; `%s` lists "
-	                "each token with its node",
-	                name, standalone_format_command(server).text);
+	if (server->replaced->setup.is_witness)
+		return complain(&server->complaint, ERR_CONFIG,
+		                "node %s is the witness, which has no token; leave out --token",
+		                name);
+
+	token->node = server->replaced;
+	token->is_new = true;
+	server->replaced->given = token;
+	return ERR_OK;
 }
 
 static bool is_recorded_spare(const struct standalone *server, const struct given_token *token)

@@ -30,14 +30,6 @@ struct trial {
 	struct complaint complaint;
 };
 
-static const json_t *find_named(const json_t *list, const char *member, const char *name)
-{
-	for (size_t i = 0; i < json_array_size(list); i++)
-		if (strcmp(subcommand_get_text(json_array_get(list, i), member), name) == 0)
-			return json_array_get(list, i);
-	return NULL;
-}
-
 /* ---- Asking the cluster */
 
 static bool has_pending_proof(const json_t *keys)
@@ -82,7 +74,7 @@ static enum err fetch_facts(struct trial *trial)
 	                     : err;
 }
 
-/* ---- Tokens */
+/* ---- Nodes and tokens */
 
 static bool offers_label(const struct trial *trial, const char *node, const char *label)
 {
@@ -130,46 +122,67 @@ static size_t count_held_keys(const struct trial *trial, const char *node,
 	return count;
 }
 
-static struct complaint describe_silence(const struct standalone *server, const struct setup *node)
+static struct path name_log(const struct standalone *server, const struct setup *node)
 {
-	struct complaint problem;
-	struct path log = path_format("`journalctl -u cratond@%s`", node->name);
-	if (!server->has_systemd)
-		log = path_join(node->state.text, BACKGROUND_LOG_FILE);
+	if (server->has_systemd)
+		return path_format("`journalctl -u cratond@%s`", node->name);
+	return path_join(node->state.text, BACKGROUND_LOG_FILE);
+}
 
+/* Returns a problem for which the node's HSM is not known to be the cause. */
+static struct complaint find_node_problem(const struct trial *trial,
+                                          const struct standalone_node *node)
+{
+	const struct standalone *server = trial->server;
+	const struct setup *setup = &node->setup;
+	const json_t *member = standalone_find_member(trial->status.result, node);
+	const char *damage = subcommand_get_text(json_object_get(member, "damage"), "unrepaired");
+	const char *state = subcommand_get_text(member, "state");
+	bool needs_hsm = server->record.has_new_keys && !setup->is_witness;
+	struct complaint problem = { "" };
+
+	if (node->is_lost) {
+		complain(&problem, ERR_OK,
+		         "it has not joined the cluster again. Correct the cause above, and repeat "
+		         "this command. To give it up, run `craton member remove %s`, and move %s "
+		         "away",
+		         setup->name, setup->folder.text);
+		return problem;
+	}
+
+	if (!setup_is_running(setup))
+		complain(&problem, ERR_OK, "it does not run");
+	else if (*damage)
+		complain(&problem, ERR_OK, "its state is damaged");
+	else if (!needs_hsm && !standalone_is_serving(node))
+		complain(&problem, ERR_OK, "it does not serve, and its state is \"%s\"", state);
+	else
+		return problem;
+
+	const struct complaint fact = problem;
 	complain(&problem, ERR_OK,
-	         "its node does not run; see %s. After a change of the HSM's PIN, name the same "
-	         "token with --replace %s",
-	         log.text, node->name);
+	         "%s; see %s. If its files are damaged or lost, `%s --replace %s` sets it up "
+	         "again%s",
+	         fact.text, name_log(server, setup).text, standalone_format_command(server).text,
+	         setup->name,
+	         needs_hsm ? ". After a change of the HSM's PIN, add its --token to that" : "");
 	return problem;
 }
 
-static struct complaint describe_loss(const struct standalone_node *node)
+static struct complaint find_problem(const struct trial *trial, const struct standalone_node *node)
 {
-	struct complaint problem;
-
-	complain(&problem, ERR_OK,
-	         "it has not joined the cluster again. Correct the cause above, and repeat this "
-	         "command. To give it up, run `craton member remove %s`, and move %s away",
-	         node->setup.name, node->setup.folder.text);
-	return problem;
-}
-
-static struct complaint find_problem(const struct trial *trial, const struct setup *setup)
-{
-	const char *node = setup->name;
-	const json_t *members = json_object_get(trial->status.result, "members");
 	const json_t *searched = json_object_get(trial->offered.result, "members");
-	const json_t *member = find_named(members, "name", node);
+	const json_t *member = standalone_find_member(trial->status.result, node);
 	const char *state = subcommand_get_text(member, "state");
 	const char *trouble = subcommand_get_text(member, "trouble");
 	struct complaint problem = { "" };
 
 	if (!*trouble)
-		trouble = subcommand_get_text(find_named(searched, "name", node), "trouble");
+		trouble = subcommand_get_text(
+			subcommand_find_item(searched, "name", node->setup.name), "trouble");
 
 	if (!json_is_true(json_object_get(member, "reachable")))
-		problem = describe_silence(trial->server, setup);
+		complain(&problem, ERR_OK, "its node does not answer; see `craton status`");
 	else if (*trouble)
 		complain(&problem, ERR_OK, "%s", trouble);
 	else if (strcmp(state, "serving") != 0)
@@ -178,28 +191,23 @@ static struct complaint find_problem(const struct trial *trial, const struct set
 	return problem;
 }
 
+static void put_token(const char *node, const char *label, const char *problem)
+{
+	json_t *entry = json_append(json_result_list("tokens"), json_object());
+	json_put_text(entry, "node", node);
+	json_put_text(entry, "token", label);
+	json_put_bool(entry, "works", !*problem);
+	json_put_text(entry, "problem", problem);
+}
+
 static void try_token(struct trial *trial, const struct standalone_node *node)
 {
 	const char *name = node->setup.name;
 	struct path label = standalone_name_hsm(trial->server, node);
-	if (!node->is_complete) {
-		if (node->setup.config.file && !node_id_is_removed(&node->setup.config))
-			printf("Token:    %s (node %s) is not set up yet; repeat the command that "
-			       "named it\n",
-			       label.text, name);
-		return;
-	}
-
-	struct complaint problem = node->is_lost ? describe_loss(node)
-	                                         : find_problem(trial, &node->setup);
+	struct complaint problem = find_problem(trial, node);
 	size_t count = count_held_keys(trial, name, &problem);
 
-	json_t *entry = json_append(json_result_list("tokens"), json_object());
-	json_put_text(entry, "node", name);
-	json_put_text(entry, "token", label.text);
-	json_put_bool(entry, "works", !*problem.text);
-	json_put_text(entry, "problem", problem.text);
-
+	put_token(name, label.text, problem.text);
 	if (*problem.text)
 		printf("Token:    %s (node %s) FAILS: %s\n", label.text, name, problem.text);
 	else if (count)
@@ -213,11 +221,42 @@ static void try_token(struct trial *trial, const struct standalone_node *node)
 		                      label.text, name, problem.text);
 }
 
+static void try_node(struct trial *trial, const struct standalone_node *node)
+{
+	const struct setup *setup = &node->setup;
+	struct path label = standalone_name_hsm(trial->server, node);
+	if (!node->is_complete) {
+		if (setup->config.file && !setup->is_witness && !node_id_is_removed(&setup->config))
+			printf("Token:    %s (node %s) is not set up yet; repeat the command that "
+			       "named it\n",
+			       label.text, setup->name);
+		return;
+	}
+
+	struct complaint problem = find_node_problem(trial, node);
+	if (!*problem.text) {
+		if (!setup->is_witness)
+			try_token(trial, node);
+		return;
+	}
+
+	if (!setup->is_witness) {
+		put_token(setup->name, label.text, problem.text);
+		printf("Token:    %s (node %s) was not tried\n", label.text, setup->name);
+	}
+
+	printf("Node:     %s FAILS: %s\n", setup->name, problem.text);
+	if (trial->err == ERR_OK)
+		trial->err = complain(&trial->complaint, ERR_CLOSED, "node %s fails: %s",
+		                      setup->name, problem.text);
+}
+
 /* ---- Users */
 
 static struct complaint judge_doctor(const struct standalone *server, const json_t *result)
 {
-	const json_t *finding = find_named(json_object_get(result, "findings"), "level", "error");
+	const json_t *finding = subcommand_find_item(json_object_get(result, "findings"), "level",
+	                                             "error");
 	const char *file = subcommand_get_text(result, "file");
 	struct complaint problem = { "" };
 
@@ -379,15 +418,15 @@ static bool is_verified(const struct standalone *server)
 	standalone_init_admin(server, &checkup, "craton checkup");
 	subcommand_query(&checkup, "checks", &(struct complaint){ "" });
 
-	const json_t *check = find_named(json_object_get(checkup.result, "checks"), "check",
-	                                 "verify");
+	const json_t *check = subcommand_find_item(json_object_get(checkup.result, "checks"),
+	                                           "check", "verify");
 	bool is_ok = strcmp(subcommand_get_text(check, "level"), "ok") == 0;
 	subcommand_release(&checkup);
 	return is_ok;
 }
 
 /* Each member opens every stored key in its own token. That cannot pass while a token fails, which
- * try_token reports. */
+ * try_node reports. */
 static enum err verify_cluster(struct trial *trial)
 {
 	struct standalone *server = trial->server;
@@ -401,7 +440,7 @@ static enum err verify_cluster(struct trial *trial)
 		if (node->setup.is_witness)
 			continue;
 
-		struct complaint problem = find_problem(trial, &node->setup);
+		struct complaint problem = find_problem(trial, node);
 		count_held_keys(trial, node->setup.name, &problem);
 		if (*problem.text)
 			return ERR_OK;
@@ -432,8 +471,8 @@ static enum err run_trial(struct trial *trial)
 		trial->err = complain(&trial->complaint, ERR_CONFIG,
 		                      "the slot has no key; name the HSMs' keys with --keys");
 
-	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++)
-		try_token(trial, &server->nodes[i]);
+	for (size_t i = 0; i <= STANDALONE_TOKENS_MAX; i++)
+		try_node(trial, &server->nodes[i]);
 
 	if (*server->record.spare.text)
 		printf("Spare:    %s, whose last check `craton checkup` shows\n",
