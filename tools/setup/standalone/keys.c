@@ -7,6 +7,9 @@
 
 #define KEY_ID_SIZE_MAX 256
 
+/* A key in this many HSMs survives the failure of one. */
+#define HOLDERS_MIN 2
+
 char *standalone_format_key_uri(const char *token, const json_t *key)
 {
 	const char *label = subcommand_get_text(key, "label"), *id = subcommand_get_text(key, "id");
@@ -252,8 +255,29 @@ static void report_partial_key(const struct standalone *server, const json_t *ke
 		        owner ? owner : "", label, token.text, lacking->setup.name);
 }
 
-/* A key that one HSM lacks becomes unusable when the other HSM fails. And if the HSMs have
- * different keys of one label, the application would get either. So such a key is not attached. */
+static size_t count_holders(const json_t *key)
+{
+	return json_array_size(json_object_get(key, "members"));
+}
+
+/* Returns true if an HSM without `key` has another key of its label, which is attached or could be.
+ * The application would then get either. */
+static bool has_rival(const struct standalone *server, const json_t *keys, const json_t *key)
+{
+	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++) {
+		const char *node = server->nodes[i].setup.name;
+		if (subcommand_has_text(json_object_get(key, "members"), node))
+			continue;
+
+		const json_t *namesake = find_namesake(keys, key, node);
+		if (namesake &&
+		    (!is_unattached(namesake) || count_holders(namesake) >= HOLDERS_MIN))
+			return true;
+	}
+	return false;
+}
+
+/* The trial reports each HSM that lacks an attached key. */
 static enum err attach_common_keys(struct standalone *server, const json_t *keys,
                                    const json_t *identities)
 {
@@ -269,7 +293,7 @@ static enum err attach_common_keys(struct standalone *server, const json_t *keys
 		if (!is_unattached(key) || !json_object_get(identities, identify_key(key).text))
 			continue;
 
-		if (lacking) {
+		if (lacking && (count_holders(key) < HOLDERS_MIN || has_rival(server, keys, key))) {
 			report_partial_key(server, keys, key, lacking);
 			partial++;
 		} else {
@@ -288,9 +312,11 @@ static enum err attach_common_keys(struct standalone *server, const json_t *keys
 	if (err != ERR_OK || !partial)
 		return err;
 	return complain(&server->complaint, ERR_CONFIG,
-	                "a key that is not in every HSM does not survive a failure, and was not "
+	                "a key that only one HSM has, or whose label means different keys, was not "
 	                "attached. Correct the HSMs as said above, or leave the key out of --keys, "
-	                "and repeat this command");
+	                "and repeat this command. To use the key all the same, run `craton key "
+	                "attach LABEL --slot %s`",
+	                shell_word_quote(server->slot_label.text).text);
 }
 
 static enum err attach_offered_keys(struct standalone *server, const json_t *identities)

@@ -343,8 +343,8 @@ char *standalone_format_key_uri(const char *token, const json_t *key);
 /* Finishes a restore by offering the resident keys that the slot has. That needs no votes. */
 enum err standalone_offer_restored_keys(struct standalone *server);
 
-/* Offers the keys of --keys on all nodes, and attaches those that all HSMs have. The node of a
- * given token also gets the offers of the other nodes. */
+/* Offers the keys of --keys on all nodes, and attaches those that two HSMs have, or the only
+ * one. The node of a given token also gets the offers of the other nodes. */
 enum err standalone_attach_keys(struct standalone *server);
 
 /* ---- backup.c: the folder of the backups of a server with new keys */
