@@ -37,8 +37,10 @@ enum err standalone_survey_backups(const char *folder, struct backup_survey *out
 		out->count++;
 		int64_t written_us = facts.st_mtim.tv_sec * INT64_C(1000000) +
 		                     facts.st_mtim.tv_nsec / 1000;
-		if (written_us > out->written_us)
+		if (written_us > out->written_us) {
 			out->written_us = written_us;
+			out->size = (uint64_t)facts.st_size;
+		}
 		if (visit)
 			err = visit(context, file.text);
 	}
@@ -53,6 +55,19 @@ bool standalone_has_backup(const char *folder)
 	struct backup_survey survey;
 	standalone_survey_backups(folder, &survey, NULL, NULL);
 	return survey.count > 0;
+}
+
+/* A file system that reports no blocks or no inodes has no such limit. */
+bool standalone_is_backup_folder_full(const char *folder)
+{
+	struct backup_survey survey;
+	struct statfs system;
+	if (statfs(folder, &system) != 0)
+		return false;
+
+	standalone_survey_backups(folder, &survey, NULL, NULL);
+	uint64_t free_size = system.f_bavail * (uint64_t)system.f_bsize;
+	return (system.f_blocks && free_size <= survey.size) || (system.f_files && !system.f_ffree);
 }
 
 static enum err check_contents(struct standalone *server, const char *folder)

@@ -355,6 +355,9 @@ struct backup_survey {
 
 	/* The time at which the latest backup was written, in Unix microseconds. */
 	int64_t written_us;
+
+	/* The size of that backup, in bytes. */
+	uint64_t size;
 };
 
 typedef enum err backup_visitor(void *context, const char *file);
@@ -366,6 +369,9 @@ enum err standalone_survey_backups(const char *folder, struct backup_survey *out
 
 /* Returns true if the folder has a backup. It has none while its disk is not mounted. */
 bool standalone_has_backup(const char *folder);
+
+/* Returns true if the folder's file system has no space for a backup as large as the latest. */
+bool standalone_is_backup_folder_full(const char *folder);
 
 /* Makes this process the nodes' user, for good. Returns true if it succeeds. */
 bool standalone_become_node_user(const struct standalone *server);

@@ -1,6 +1,5 @@
-/* The test of the finished server, and the summary for its owner. A problem of a token that the
- * command line names is an error. A problem of another token is a warning, because the command has
- * done what it was asked. */
+/* The test of the finished server, and the summary for its owner. The first problem of a node, a
+ * token, a user or the backups' folder becomes the command's error. */
 #include "common/base/clock.h"
 #include "common/base/text/json_result.h"
 #include "common/cryptoki/uri/uri.h"
@@ -216,7 +215,7 @@ static void try_token(struct trial *trial, const struct standalone_node *node)
 	else
 		printf("Token:    %s (node %s) works\n", label.text, name);
 
-	if (*problem.text && node->given && trial->err == ERR_OK)
+	if (*problem.text && trial->err == ERR_OK)
 		trial->err = complain(&trial->complaint, ERR_TOKEN, "token %s of node %s fails: %s",
 		                      label.text, name, problem.text);
 }
@@ -249,6 +248,23 @@ static void try_node(struct trial *trial, const struct standalone_node *node)
 	if (trial->err == ERR_OK)
 		trial->err = complain(&trial->complaint, ERR_CLOSED, "node %s fails: %s",
 		                      setup->name, problem.text);
+}
+
+/* ---- Backups */
+
+static void try_backups(struct trial *trial)
+{
+	const char *folder = trial->server->record.backup.text;
+	if (!*folder || !standalone_is_backup_folder_full(folder))
+		return;
+
+	printf("Backups:  %s FAILS: it is full\n", folder);
+	if (trial->err == ERR_OK)
+		trial->err = complain(&trial->complaint, ERR_CLOSED,
+		                      "%s has no space for another backup, so new keys are only on "
+		                      "this host's disk. Free space there, or name another folder "
+		                      "with --backup",
+		                      folder);
 }
 
 /* ---- Users */
@@ -478,6 +494,7 @@ static enum err run_trial(struct trial *trial)
 		printf("Spare:    %s, whose last check `craton checkup` shows\n",
 		       uri_redact(server->record.spare.text).text);
 
+	try_backups(trial);
 	err = try_users(trial);
 	if (err != ERR_OK)
 		return err;
