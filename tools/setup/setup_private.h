@@ -515,6 +515,9 @@ enum err setup_verify_spare(struct setup *setup);
  * a cluster before. */
 enum err setup_inspect_token(struct setup *setup);
 
+/* Returns ERR_BUSY if the token holds domain keys, or only the RSA pair of an earlier domain. */
+enum err setup_expect_no_domain(struct setup *setup);
+
 /* Records in a marker file that the token has no domain keys yet. If the command is killed while it
  * stores the keys, the next run knows from the marker that it may remove the incomplete keys. Does
  * nothing if the token has domain keys, or with --settings-only. */

@@ -1,5 +1,6 @@
 /* The set-up's calls of the vendor's module. Each runs in a worker, with the user and the
  * environment that the node will have. */
+#include "backend/domain/ceremony.h"
 #include "backend/domain/domain_list.h"
 #include "common/cryptoki/uri/uri.h"
 #include "backend/second/environment.h"
@@ -421,6 +422,22 @@ enum err setup_inspect_token(struct setup *setup)
 		setup->level = job.result.level;
 	memcpy(setup->devices, job.result.devices, sizeof setup->devices);
 	return err;
+}
+
+static enum err expect_no_domain(struct token_job *job)
+{
+	struct ceremony ceremony;
+	enum err err = ceremony_begin_as_user(&job->token, NULL, &ceremony, &job->result.complaint);
+	if (err == ERR_OK)
+		err = ceremony_expect_no_domain(&ceremony, &job->result.complaint);
+	ceremony_end(&ceremony);
+	return err;
+}
+
+enum err setup_expect_no_domain(struct setup *setup)
+{
+	struct token_job job = { .run = expect_no_domain };
+	return run_job(setup, &job, CALLS_MS);
 }
 
 /* Checks the keys of the domain `id`, or with NULL those of the newest, and reports its id. */

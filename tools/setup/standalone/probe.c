@@ -29,17 +29,22 @@ static void inherit_module(const struct standalone *server, struct given_token *
 	struct setup_options *options = &token->options;
 	struct path *pairs = token->inherited_pairs;
 	const struct standalone_node *model = find_model(server, token);
-	if (options->module || options->is_softhsm || !model)
+	if (options->is_softhsm || !model)
 		return;
 
+	/* A replacement keeps the node's variables as long as it keeps the module. */
 	const struct hsm_settings hsm = standalone_get_hsm(server, model);
+	if (options->module && (!server->replaced ||
+	                        strcmp(module_list_resolve(options->module).text, hsm.module) != 0))
+		return;
+
 	options->module = hsm.module;
 
 	for (size_t i = 0; i < hsm.variable_count; i++) {
 		struct option_list *given = &options->environment;
 		pairs[i] = path_format("%s=%s", hsm.variables[i].name, hsm.variables[i].value);
 		if (given->count < OPTION_LIST_MAX &&
-		    !token_options_have_name(given, pairs[i].text))
+		    !token_options_have_name(&server->common->environment, pairs[i].text))
 			given->values[given->count++] = pairs[i].text;
 	}
 }
@@ -200,6 +205,26 @@ static enum err check_domain(struct standalone *server, struct given_token *toke
 	return ERR_OK;
 }
 
+/* No domain keys can be stored beside an earlier domain's RSA pair. In the node's own HSM, the pair
+ * is this server's, and comes again with the other keys. Any other pair may still be needed. */
+static enum err check_stray_pair(struct standalone *server, struct given_token *token)
+{
+	struct setup *probe = &token->probe;
+	const struct standalone_node *node = server->replaced;
+
+	enum err err = setup_expect_no_domain(probe);
+	if (err != ERR_BUSY)
+		return err;
+
+	token->has_stray_pair = node && *token->mark && strcmp(token->mark, node->mark) == 0;
+	if (token->has_stray_pair)
+		return ERR_OK;
+	return complain(&probe->complaint, ERR_CONFIG,
+	                "token %s still holds the RSA pair of an earlier domain, and nothing was "
+	                "changed. Take another token, or see \"Clearing a token\" in tokens.md",
+	                setup_describe_token(probe).text);
+}
+
 static enum err test_own_token(struct standalone *server, struct given_token *token)
 {
 	struct setup *probe = &token->probe;
@@ -211,6 +236,8 @@ static enum err test_own_token(struct standalone *server, struct given_token *to
 		err = setup_inspect_token(probe);
 	if (err == ERR_OK)
 		err = check_domain(server, token);
+	if (err == ERR_OK && !probe->has_domain)
+		err = check_stray_pair(server, token);
 	return err == ERR_OK ? setup_choose_level(probe) : err;
 }
 

@@ -314,6 +314,11 @@ static enum err enrol_token(struct standalone *server, struct given_token *token
                             const struct standalone_sponsor *sponsor)
 {
 	struct subcommand enrol;
+
+	/* After switch_files has noted the token as empty, this removes incomplete keys. */
+	if (token->has_stray_pair && setup_inspect_token(&token->probe) != ERR_OK)
+		return complain(&server->complaint, ERR_TOKEN, "%s", token->probe.complaint.text);
+
 	standalone_init_local(token->node, &enrol, "cratond domain enroll");
 	subcommand_add_option(&enrol, "--from", sponsor->node->setup.file.text);
 	subcommand_add_secret(&enrol, "--so-pin-file", token->so_pin.held);
@@ -354,7 +359,7 @@ static enum err switch_token(struct standalone *server, struct given_token *toke
 	return err == ERR_OK ? standalone_read_node(server, node) : err;
 }
 
-/* It leaves the node stopped. */
+/* After a success the node is stopped. */
 static enum err replace_hsm(struct standalone *server, struct given_token *token)
 {
 	struct standalone_sponsor sponsor;
@@ -372,8 +377,13 @@ static enum err replace_hsm(struct standalone *server, struct given_token *token
 	fprintf(stderr, "Giving node %s the token %s.\n", node->setup.name,
 	        setup_describe_token(&token->probe).text);
 	err = switch_token(server, token);
-	if (err == ERR_OK && needs_keys)
-		err = enrol_token(server, token, &sponsor);
+	if (err != ERR_OK)
+		return err;
+
+	/* The others need the node's vote, even if its token has got no keys. */
+	err = needs_keys ? enrol_token(server, token, &sponsor) : ERR_OK;
+	if (err != ERR_OK && !node->is_lost)
+		setup_launch_node(&node->setup, &(pid_t){ 0 });
 	if (err != ERR_OK)
 		return err;
 

@@ -70,6 +70,9 @@ struct given_token {
 	 */
 	char mark[TOKEN_MARK_SIZE];
 
+	/* True if the token is its node's HSM, and has lost all domain keys but their RSA pair. */
+	bool has_stray_pair;
+
 	/* The text of options.token for a token that --softhsm names by itself. */
 	char label[16];
 
