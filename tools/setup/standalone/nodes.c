@@ -45,6 +45,26 @@ bool standalone_is_working(const struct standalone *server, const struct standal
 	return is_working;
 }
 
+/* A node without a leader is sound: its trouble lies with the others. */
+const char *standalone_diagnose_node(const struct standalone *server,
+                                     const struct standalone_node *node, const json_t *status)
+{
+	const json_t *member = standalone_find_member(status, node);
+	const char *state = subcommand_get_text(member, "state");
+
+	if (!setup_is_running(&node->setup))
+		return "it does not run";
+	if (*subcommand_get_text(json_object_get(member, "damage"), "unrepaired"))
+		return "its state is damaged";
+	if (server->record.has_new_keys || node->setup.is_witness)
+		return NULL;
+
+	bool has_answered = json_is_true(json_object_get(member, "reachable"));
+	if (has_answered && !command_lists("serving isolated starting", state))
+		return "its own SoftHSM token does not work";
+	return NULL;
+}
+
 pid_t standalone_find_lock_holder(struct path file)
 {
 	struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };

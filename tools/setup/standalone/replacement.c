@@ -28,25 +28,15 @@ static const struct hsm_names *get_names(const struct standalone *server)
 
 /* ---- A new state */
 
-static bool has_damage(const struct standalone *server, const struct standalone_node *node)
+static bool is_broken(const struct standalone *server, const struct standalone_node *node)
 {
 	struct subcommand status;
 	standalone_init_admin(server, &status, "craton status");
 	subcommand_query(&status, "members", &(struct complaint){ "" });
 
-	const json_t *member = standalone_find_member(status.result, node);
-	bool is_damaged = *subcommand_get_text(json_object_get(member, "damage"), "unrepaired");
+	const char *failure = standalone_diagnose_node(server, node, status.result);
 	subcommand_release(&status);
-	return is_damaged;
-}
-
-/* Returns true if the node fails, and its HSM does not explain that. */
-static bool is_broken(const struct standalone *server, const struct standalone_node *node)
-{
-	bool needs_hsm = server->record.has_new_keys && !node->setup.is_witness;
-	if (!setup_is_running(&node->setup) || has_damage(server, node))
-		return true;
-	return !needs_hsm && !standalone_is_serving(node);
+	return failure != NULL;
 }
 
 /* Without a majority of the others, this node's state may be the best one that is left. */

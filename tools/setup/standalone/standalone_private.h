@@ -252,6 +252,11 @@ bool standalone_is_serving(const struct standalone_node *node);
  */
 bool standalone_is_working(const struct standalone *server, const struct standalone_node *node);
 
+/* Returns the way in which the node fails, unless its HSM is known to be the cause. Otherwise it
+ * returns NULL. `status` is the JSON of `craton status`. */
+const char *standalone_diagnose_node(const struct standalone *server,
+                                     const struct standalone_node *node, const json_t *status);
+
 /* ---- membership.c: the cluster's list of members */
 
 /* Returns true if the node has met no other since it has founded or recovered the cluster. */

@@ -134,9 +134,6 @@ static struct complaint find_node_problem(const struct trial *trial,
 {
 	const struct standalone *server = trial->server;
 	const struct setup *setup = &node->setup;
-	const json_t *member = standalone_find_member(trial->status.result, node);
-	const char *damage = subcommand_get_text(json_object_get(member, "damage"), "unrepaired");
-	const char *state = subcommand_get_text(member, "state");
 	bool needs_hsm = server->record.has_new_keys && !setup->is_witness;
 	struct complaint problem = { "" };
 
@@ -149,20 +146,14 @@ static struct complaint find_node_problem(const struct trial *trial,
 		return problem;
 	}
 
-	if (!setup_is_running(setup))
-		complain(&problem, ERR_OK, "it does not run");
-	else if (*damage)
-		complain(&problem, ERR_OK, "its state is damaged");
-	else if (!needs_hsm && !standalone_is_serving(node))
-		complain(&problem, ERR_OK, "it does not serve, and its state is \"%s\"", state);
-	else
+	const char *failure = standalone_diagnose_node(server, node, trial->status.result);
+	if (!failure)
 		return problem;
 
-	const struct complaint fact = problem;
 	complain(&problem, ERR_OK,
 	         "%s; see %s. If its files are damaged or lost, `%s --replace %s` sets it up "
 	         "again%s",
-	         fact.text, name_log(server, setup).text, standalone_format_command(server).text,
+	         failure, name_log(server, setup).text, standalone_format_command(server).text,
 	         setup->name,
 	         needs_hsm ? ". After a change of the HSM's PIN, add its --token to that" : "");
 	return problem;
