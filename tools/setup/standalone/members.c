@@ -127,7 +127,7 @@ static enum err complete_node(struct standalone *server, struct standalone_node 
 
 	node->is_complete = true;
 	node->is_lost = false;
-	server->is_changed = true;
+	server->is_changed = server->has_new_node = true;
 	return standalone_save(server);
 }
 

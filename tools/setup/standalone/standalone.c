@@ -30,8 +30,13 @@ static enum err start_renewal(struct standalone *server)
 {
 	if (!server->has_systemd)
 		return renew_certificates(server);
-	if (standalone_run_systemctl("is-enabled " RENEWAL_UNIT ".timer"))
+
+	/* A new node knows of no successful run yet. The checkup reports a failure of this one. */
+	if (standalone_run_systemctl("is-enabled " RENEWAL_UNIT ".timer")) {
+		if (server->has_new_node)
+			standalone_run_systemctl("start " RENEWAL_UNIT ".service");
 		return ERR_OK;
+	}
 
 	/* The timer is enabled last, so that a failed run is repeated. */
 	server->is_changed = true;

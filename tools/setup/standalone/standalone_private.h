@@ -136,6 +136,9 @@ struct standalone {
 	/* True once this run has changed or started anything. */
 	bool is_changed;
 
+	/* True once this run has set up a node. */
+	bool has_new_node;
+
 	/* True once standalone_explain_votes has run. */
 	bool has_explained_votes;
 
