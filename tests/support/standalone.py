@@ -90,7 +90,10 @@ class Server:
 
     def await_tokens(self, *working):
         """Waits until the command reports exactly these nodes' HSMs as working."""
-        until(f"the HSMs of {working} work", lambda: tuple(token["node"] for token in self.set_up(statuses=(0, UNAVAILABLE))["tokens"] if token["works"]), working.__eq__)
+        def list_working():
+            return tuple(token["node"] for token in self.set_up(statuses=(0, UNAVAILABLE))["tokens"] if token["works"])
+
+        until(f"the HSMs of {working} work", list_working, working.__eq__)
 
     def read_environment(self):
         """The variables for an application of the tests or the bench."""
