@@ -83,7 +83,7 @@ static const char *const standalone_remedies[FINDING_ID_COUNT] = {
 				     ". " REPLACE_DEAD_HSM("$N"),
 	[FINDING_LAST_TOKEN] = "bring back the other HSM. If it is dead, run " REPLACE_HSM("NODE"),
 	[FINDING_NO_REDUNDANCY] = "start the missing node before you stop another",
-	[FINDING_FEW_VOTERS] = REPEAT_STANDALONE " with a witness",
+	[FINDING_FEW_VOTERS] = "run `cratond standalone`, which adds a missing witness",
 	[FINDING_SHARED_TOKEN] =
 		"give one node another HSM with " REPLACE_HSM("NODE") ". " DECLARE_DEVICE,
 	[FINDING_DECLARED_DEVICE] = "give one node another HSM with " REPLACE_HSM("NODE"),
