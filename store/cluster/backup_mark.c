@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "store/cluster/cluster_setting.h"
 #include "store/parts.h"
+#include <limits.h>
 #include <string.h>
 
 static enum err read_mark(struct database *database, struct backup_mark *out)
@@ -117,8 +118,7 @@ static bool is_administrators_setting(const Craton__Event *event)
 	return strcmp(name, SETTING_OLD_TICKETS) == 0 || cluster_setting_find(name, &id);
 }
 
-/* Returns true if `event` is a change that a backup should contain. A kind of event that is added
- * later counts as a change by default. */
+/* Returns true if `event` is a change that a backup should contain. */
 static bool is_change(const struct directory *directory, const Craton__Event *event)
 {
 	bool has_revised_kinds = directory->level >= BACKUP_CHANGES_LEVEL;
@@ -146,9 +146,30 @@ static bool is_change(const struct directory *directory, const Craton__Event *ev
 
 	case CRATON__EVENT__CHANGE_SETTING_CHANGED:
 		return has_revised_kinds && is_administrators_setting(event);
-	default:
-		return true;
+
+	case CRATON__EVENT__CHANGE_OBJECT_CREATED:
+	case CRATON__EVENT__CHANGE_OBJECT_UPDATED:
+	case CRATON__EVENT__CHANGE_OBJECT_DESTROYED:
+	case CRATON__EVENT__CHANGE_SLOT_CREATED:
+	case CRATON__EVENT__CHANGE_TOKEN_INITIALISED:
+	case CRATON__EVENT__CHANGE_PIN_SET:
+	case CRATON__EVENT__CHANGE_SO_PIN_RESET:
+	case CRATON__EVENT__CHANGE_SLOT_ACCESS_SET:
+	case CRATON__EVENT__CHANGE_SLOT_REMOVED:
+	case CRATON__EVENT__CHANGE_SLOT_LOGGED_OUT:
+	case CRATON__EVENT__CHANGE_SLOT_SET:
+	case CRATON__EVENT__CHANGE_SLOT_ACCESS_EDITED:
+	case CRATON__EVENT__CHANGE_UNDELETE:
+	case CRATON__EVENT__CHANGE_PURGE:
+	case CRATON__EVENT__CHANGE_CERTIFICATE_FORGET:
+	case CRATON__EVENT__CHANGE_APPROVER_SET:
+	case CRATON__EVENT__CHANGE_KEYS_ATTACHED:
+	case CRATON__EVENT__CHANGE_KEY_DETACH:
+	case CRATON__EVENT__CHANGE__NOT_SET:
+	case INT_MAX: /* protobuf-c's last value of each enum */
+		break;
 	}
+	return true;
 }
 
 enum err backup_mark_note_event(struct directory *directory, const Craton__Event *event)
