@@ -144,7 +144,7 @@ static void note_doubt(const struct attach_batch *batch)
 			&batch->items[i]->failure, ERR_BUSY,
 			"%s has not confirmed the request, which may still take effect. If `craton "
 			"key list` lacks the key, repeat this command; --member chooses another "
-		        "member",
+			"member",
 			batch->member->name);
 	}
 }
