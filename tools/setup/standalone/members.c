@@ -370,7 +370,7 @@ static enum err admit_node(struct standalone *server, struct subcommand *add,
 		standalone_explain_votes(server);
 		fprintf(stderr,
 		        "The %.*s. This command waits for that; a repeated one would need new "
-		        "votes. Applications can use the slot meanwhile.\n",
+		        "votes. Applications can use the slot already.\n",
 		        (int)(end - act), act);
 	}
 }
