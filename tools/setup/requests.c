@@ -29,15 +29,18 @@ static enum err send_request(const struct setup *setup, const Craton__Request *r
 static enum node_progress judge_status(const struct setup *setup, const Craton__Status *status,
                                        bool has_cluster, struct complaint *reason)
 {
-	bool is_serving = node_state_parse(status->state) == NODE_SERVING;
+	enum node_state state = node_state_parse(status->state);
+	bool is_serving = state == NODE_SERVING;
 	bool is_founded = has_cluster && (!setup->is_init || setup->is_finished ||
 	                                  status->level >= status->level_known);
 	const char *text = !is_serving           ? status->state
 	                   : !status->in_contact ? "no contact with a leader"
 	                                         : "the cluster is being founded";
 	complain(reason, ERR_OK, "%s", *status->waits_for ? status->waits_for : text);
-	if (node_state_parse(status->state) == NODE_STARTING)
+	if (state == NODE_STARTING)
 		return NODE_IS_SURVEYING;
+	if (state == NODE_TOKEN_OUT || state == NODE_TOKEN_HANGS || state == NODE_NEEDS_ENROLMENT)
+		return NODE_LACKS_TOKEN;
 	return is_serving && (status->in_contact || setup->is_moving) && is_founded
 	               ? NODE_IS_SERVING
 	               : NODE_IS_STARTING;

@@ -176,7 +176,7 @@ static enum err await_serving(struct setup *setup, pid_t child)
 			return report_failure(setup);
 		if (progress == NODE_IS_SURVEYING)
 			deadline = deadline_in(START_MS);
-		if ((progress == NODE_IS_STARTING || progress == NODE_IS_SURVEYING) &&
+		if (progress != NODE_IS_SILENT && progress != NODE_IS_SERVING &&
 		    *start.reason.text && progress_take_line(&start.lines, start.reason.text))
 			fprintf(stderr, "%s does not serve yet: %s\n", setup->name,
 			        start.reason.text);

@@ -717,10 +717,14 @@ enum err usb_write_files(struct setup *setup, const char *folder);
 
 /* ---- requests.c: requests to the new node, over its Unix socket */
 
-/* The stages of a node's start. The node does not accept connections yet (SILENT), or it accepts
- * them but is not ready (STARTING), or it is testing its token (SURVEYING), or it is ready
- * (SERVING). */
-enum node_progress { NODE_IS_SILENT, NODE_IS_STARTING, NODE_IS_SURVEYING, NODE_IS_SERVING };
+/* The stages of a node's start. */
+enum node_progress {
+	NODE_IS_SILENT,    /* it accepts no connections */
+	NODE_IS_STARTING,  /* it accepts them, but is not ready */
+	NODE_IS_SURVEYING, /* it is testing its token */
+	NODE_LACKS_TOKEN,  /* its token is out, hangs or lacks the domain keys */
+	NODE_IS_SERVING,
+};
 
 /* Asks the node for its status, and returns how far its start has come. If the node replies but
  * does not serve yet, `reason` receives what it is waiting for. */

@@ -65,6 +65,40 @@ const char *standalone_diagnose_node(const struct standalone *server,
 	return NULL;
 }
 
+static bool is_broken(const struct standalone *server, const struct standalone_node *node)
+{
+	struct subcommand status;
+	standalone_init_admin(server, &status, "craton status");
+	subcommand_query(&status, "members", &(struct complaint){ "" });
+
+	const char *failure = standalone_diagnose_node(server, node, status.result);
+	subcommand_release(&status);
+	return failure != NULL;
+}
+
+enum node_health standalone_await_health(const struct standalone *server,
+                                         const struct standalone_node *node)
+{
+	deadline_ms deadline = deadline_in(START_MS);
+
+	for (bool is_first = true;; is_first = false, poll(NULL, 0, POLL_MS)) {
+		enum node_progress progress = setup_query_node(&node->setup,
+		                                               &(struct complaint){ "" });
+		if (is_broken(server, node))
+			return HEALTH_BROKEN;
+		if (progress == NODE_IS_SERVING || progress == NODE_LACKS_TOKEN)
+			return HEALTH_SOUND;
+
+		if (progress == NODE_IS_SURVEYING)
+			deadline = deadline_in(START_MS);
+		if (deadline_passed(deadline))
+			return HEALTH_UNKNOWN;
+		if (is_first)
+			fprintf(stderr, "Waiting for node %s, which does not serve yet.\n",
+			        node->setup.name);
+	}
+}
+
 pid_t standalone_find_lock_holder(struct path file)
 {
 	struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
@@ -136,7 +170,8 @@ static void await_node(const struct standalone_node *node, pid_t child, deadline
 			return;
 
 		/* A node that is still to be admitted cannot serve. */
-		if (progress == NODE_IS_STARTING && (!node->is_complete || node->is_lost))
+		bool is_up = progress == NODE_IS_STARTING || progress == NODE_LACKS_TOKEN;
+		if (is_up && (!node->is_complete || node->is_lost))
 			return;
 	}
 }

@@ -28,17 +28,6 @@ static const struct hsm_names *get_names(const struct standalone *server)
 
 /* ---- A new state */
 
-static bool is_broken(const struct standalone *server, const struct standalone_node *node)
-{
-	struct subcommand status;
-	standalone_init_admin(server, &status, "craton status");
-	subcommand_query(&status, "members", &(struct complaint){ "" });
-
-	const char *failure = standalone_diagnose_node(server, node, status.result);
-	subcommand_release(&status);
-	return failure != NULL;
-}
-
 /* Without a majority of the others, this node's state may be the best one that is left. */
 static enum err check_majority(struct standalone *server, const struct standalone_node *node)
 {
@@ -81,12 +70,20 @@ static enum err set_state_aside(struct standalone *server, struct standalone_nod
 
 /* ---- The checks */
 
-static enum err check_without_token(struct standalone *server, const struct standalone_node *node)
+static enum err check_without_token(struct standalone *server, const struct standalone_node *node,
+                                    enum node_health health)
 {
-	if (node->is_lost || server->needs_new_state)
+	if (health == HEALTH_BROKEN)
 		return ERR_OK;
 
-	if (!node->setup.is_witness && !standalone_is_working(server, node))
+	if (health == HEALTH_UNKNOWN && !server->options->is_force)
+		return complain(&server->complaint, ERR_CONFIG,
+		                "node %s runs, but does not answer or has no contact with a "
+		                "majority, and nothing was changed; see `craton status`. To set it "
+		                "up again all the same, add --force",
+		                node->setup.name);
+	if (health == HEALTH_SOUND && !node->setup.is_witness &&
+	    !standalone_is_working(server, node))
 		return complain(&server->complaint, ERR_CONFIG,
 		                "node %s runs, but its token %s does not work, and nothing was "
 		                "changed; name that HSM or a new one with --token",
@@ -144,9 +141,11 @@ enum err standalone_check_replacement(struct standalone *server)
 	if (!node)
 		return ERR_OK;
 
-	server->needs_new_state = !node->is_lost && is_broken(server, node);
+	enum node_health health = node->is_lost ? HEALTH_BROKEN
+	                                        : standalone_await_health(server, node);
+	server->needs_new_state = health == HEALTH_BROKEN && !node->is_lost;
 	if (!server->token_count)
-		return check_without_token(server, node);
+		return check_without_token(server, node, health);
 	if (token->options.is_softhsm)
 		return complain(
 			&server->complaint, ERR_CONFIG,

@@ -260,6 +260,18 @@ bool standalone_is_working(const struct standalone *server, const struct standal
 const char *standalone_diagnose_node(const struct standalone *server,
                                      const struct standalone_node *node, const json_t *status);
 
+/* The health of a node apart from its HSM. */
+enum node_health {
+	HEALTH_SOUND,   /* it serves, or would with a working HSM */
+	HEALTH_BROKEN,  /* standalone_diagnose_node names a failure */
+	HEALTH_UNKNOWN, /* it runs, but does not answer or has no contact with a majority */
+};
+
+/* Returns the node's health. A node that has just started shows neither damage nor the state of its
+ * HSM, so this waits for the end of its start. */
+enum node_health standalone_await_health(const struct standalone *server,
+                                         const struct standalone_node *node);
+
 /* ---- membership.c: the cluster's list of members */
 
 /* Returns true if the node has met no other since it has founded or recovered the cluster. */
