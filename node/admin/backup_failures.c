@@ -5,6 +5,7 @@
 #include "common/messages/bytes.h"
 #include "node/config/config.h"
 #include "node/propose.h"
+#include "store/cluster/backup_mark.h"
 #include "store/level.h"
 #include "store/transfer/refounding.h"
 #include <stdio.h>
@@ -29,6 +30,14 @@ struct failure_listing {
 	Craton__Status *status;
 };
 
+/* A lost backup stays lost when its job is given up. */
+static bool needs_attention(struct node *node, const Craton__BackupFailure *failure,
+                            uint64_t backup_index)
+{
+	bool has_lost_latest = failure->lost_index && failure->lost_index == backup_index;
+	return has_lost_latest || is_current(node, failure, BACKUP_FAILURE_SHOWN_MS);
+}
+
 static enum err add_failure(void *context, const char *key, void *failure)
 {
 	struct failure_listing *listing = context;
@@ -36,7 +45,7 @@ static enum err add_failure(void *context, const char *key, void *failure)
 	(void)key;
 
 	bool is_shown = status->n_backup_failures < BACKUP_FAILURES_MAX &&
-	                is_current(listing->node, failure, BACKUP_FAILURE_SHOWN_MS);
+	                needs_attention(listing->node, failure, status->backup_index);
 	if (is_shown && ARRAY_APPEND(status->backup_failures, status->n_backup_failures, failure))
 		return ERR_OK;
 
@@ -90,14 +99,19 @@ static CK_RV write_record(struct context *context, const void *value, size_t siz
 	return context_fail_err(context, err, "recording the state of the backup job");
 }
 
-static bool is_recorded(const struct context *context, const char *cause)
+/* Sets failure->lost_index, and returns true if the job's record says the same as `failure`. A job
+ * that was restarted no longer knows of its loss, so the record's counts too. */
+static bool merge_with_record(const struct context *context, uint64_t backup_index,
+                              Craton__BackupFailure *failure)
 {
 	Craton__BackupFailure *last = read_record(context);
-	if (!last)
-		return false;
+	if (context->request->backup_end->index == backup_index ||
+	    (last && last->lost_index == backup_index))
+		failure->lost_index = backup_index;
 
-	bool is_same = is_current(context->node, last, RENEWAL_MS) &&
-	               strcmp(last->cause, cause) == 0;
+	bool is_same = last && is_current(context->node, last, RENEWAL_MS) &&
+	               strcmp(last->cause, failure->cause) == 0 &&
+	               last->lost_index == failure->lost_index;
 	craton__backup_failure__free_unpacked(last, NULL);
 	return is_same;
 }
@@ -117,9 +131,13 @@ CK_RV backup_failures_record(struct context *context)
 	const Craton__BackupEnd *request = context->request->backup_end;
 	char cause[BACKUP_FAILURE_CAUSE_SIZE], host[HOST_SIZE];
 	escape_controls(cause, sizeof cause, request->failure);
-	if (directory_level(context->node->directory) < BACKUP_FAILURE_LEVEL ||
-	    is_recorded(context, cause))
+	if (directory_level(context->node->directory) < BACKUP_FAILURE_LEVEL)
 		return CKR_OK;
+
+	struct backup_mark mark;
+	enum err err = directory_backup_mark(context->node->directory, &mark);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the record of the last backup");
 
 	Craton__BackupFailure failure = CRATON__BACKUP_FAILURE__INIT;
 	describe_host(context, host);
@@ -129,6 +147,8 @@ CK_RV backup_failures_record(struct context *context)
 	failure.cause = cause;
 	failure.reported_ms = clock_wall_ms();
 	failure.era = directory_era(context->node->directory);
+	if (merge_with_record(context, mark.backup_index, &failure))
+		return CKR_OK;
 
 	struct buf packed;
 	buf_init(&packed, SETTING_SIZE_MAX);

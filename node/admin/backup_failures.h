@@ -9,7 +9,8 @@
 #include "node/request/context.h"
 
 /* The time after its last report for which a failure is shown, in milliseconds. A job that still
- * fails reports at least each night, so this only ends the finding of a job that was given up. */
+ * fails reports at least each night, so this only ends the finding of a job that was given up.
+ * A job that has lost the cluster's latest backup is shown until there is a later one. */
 #define BACKUP_FAILURE_SHOWN_MS (INT64_C(48) * 60 * 60 * 1000)
 
 /* The size of a recorded cause in bytes, with its terminator. A longer one is cut. */
@@ -25,6 +26,7 @@ CK_RV backup_failures_record(struct context *context);
 /* Ends the recorded failure of the job that has sent the BackupEnd request, if there is one. */
 CK_RV backup_failures_clear(struct context *context);
 
-/* Fills status->backup_failures. Failures from before a restore or recovery are left out. Returns
- * ERR_NO_MEMORY or the directory's errors. */
+/* Fills status->backup_failures, once status->backup_index is set. Failures from before a restore
+ * or recovery are left out, unless the latest backup is still lost. Returns ERR_NO_MEMORY or the
+ * directory's errors. */
 enum err backup_failures_describe(struct node *node, Craton__Status *status);

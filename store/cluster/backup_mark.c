@@ -9,7 +9,10 @@ static enum err read_mark(struct database *database, struct backup_mark *out)
 {
 	uint64_t numbers[4];
 	enum err err = setting_read_numbers(database, SETTING_BACKUP_MARK, numbers, COUNT(numbers));
-	*out = (struct backup_mark){ numbers[0], numbers[1], numbers[2], (int64_t)numbers[3] };
+	*out = (struct backup_mark){ .first_index = numbers[0],
+		                     .backup_index = numbers[1],
+		                     .change_index = numbers[2],
+		                     .unsaved_ms = (int64_t)numbers[3] };
 	return err;
 }
 
@@ -39,8 +42,9 @@ enum err backup_mark_begin(struct directory *directory)
 
 enum err backup_mark_note_restore(struct directory *directory)
 {
-	return write_mark(directory, &(struct backup_mark){ directory->index, directory->index,
-	                                                    directory->index, 0 });
+	return write_mark(directory, &(struct backup_mark){ .first_index = directory->index,
+	                                                    .backup_index = directory->index,
+	                                                    .change_index = directory->index });
 }
 
 enum err backup_mark_forget_backups(struct directory *directory)
@@ -183,12 +187,40 @@ enum err backup_mark_note_event(struct directory *directory, const Craton__Event
 	return is_change(directory, event) ? note_change(directory) : ERR_OK;
 }
 
+enum err backup_mark_collect_loss(const char *name, const struct bytes *value, uint64_t *lost_index)
+{
+	if (!setting_is_of_type(name, SETTING_BACKUP_FAILURE) || !value->size)
+		return ERR_OK;
+
+	Craton__BackupFailure *failure = craton__backup_failure__unpack(NULL, value->size,
+	                                                                value->data);
+	if (!failure)
+		return ERR_NO_MEMORY;
+
+	if (failure->lost_index > *lost_index)
+		*lost_index = failure->lost_index;
+	craton__backup_failure__free_unpacked(failure, NULL);
+	return ERR_OK;
+}
+
+static enum err visit_failure(void *lost_index, const char *name, const struct bytes *value)
+{
+	return backup_mark_collect_loss(name, value, lost_index);
+}
+
 enum err directory_backup_mark(struct directory *directory, struct backup_mark *out)
 {
 	struct database *reader = NULL;
+	uint64_t lost_index = 0;
+
 	enum err err = readers_borrow(directory->readers, &reader);
 	if (err == ERR_OK)
+		err = settings_visit(reader, SETTING_BACKUP_FAILURE, visit_failure, &lost_index);
+	if (err == ERR_OK)
 		err = read_mark(reader, out);
+	if (err == ERR_OK)
+		out->is_lost = lost_index && lost_index == out->backup_index;
+
 	readers_return(directory->readers, reader);
 	return err;
 }

@@ -33,11 +33,21 @@ struct backup_mark {
 	 * It can be earlier than that change, if the exact time is not known. 0 if the backup has
 	 * all changes. */
 	int64_t unsaved_ms;
+
+	/* True if the job that saved the latest backup has reported it damaged or gone. This is not
+	 * stored in the mark, but follows from the jobs' records (SETTING_BACKUP_FAILURE). */
+	bool is_lost;
 };
 
 /* Reads the backup mark into `out`. The mark tells how far the latest backup goes in the log, and
  * whether changes came after it. Any thread may call this. */
 enum err directory_backup_mark(struct directory *directory, struct backup_mark *out);
+
+/* If the setting `name` is a backup job's record of a failure, raises *lost_index to the log index
+ * of the backup that the job has lost. Other settings are ignored. Returns ERR_NO_MEMORY if the
+ * record cannot be unpacked. */
+enum err backup_mark_collect_loss(const char *name, const struct bytes *value,
+                                  uint64_t *lost_index);
 
 /* ---- Updating the mark. Only the Raft thread calls these functions, inside the transaction that
  * applies log entries. Below BACKUP_MARK_LEVEL they write nothing. */

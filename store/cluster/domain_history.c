@@ -1,5 +1,6 @@
 #include "store/cluster/domain_history.h"
 #include "common/base/state/state_next.h"
+#include "store/cluster/backup_mark.h"
 #include "store/parts.h"
 #include <string.h>
 
@@ -19,7 +20,8 @@ enum err domain_history_add_setting(struct domain_history *history, const char *
 		history->backup_index = cursor_u64(&mark);
 	}
 
-	return former_domains_add_setting(&history->formers, name, value);
+	enum err err = backup_mark_collect_loss(name, value, &history->lost_index);
+	return err == ERR_OK ? former_domains_add_setting(&history->formers, name, value) : err;
 }
 
 static enum err visit_setting(void *context, const char *name, const struct bytes *value)

@@ -11,6 +11,9 @@ struct domain_history {
 
 	/* The log index of the latest backup that the cluster has recorded, or 0. */
 	uint64_t backup_index;
+
+	/* The log index of the latest backup that a backup job has reported lost, or 0. */
+	uint64_t lost_index;
 };
 
 /* Adds one setting to `history`, and ignores those that are not part of it. Returns ERR_MALFORMED

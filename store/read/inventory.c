@@ -33,7 +33,7 @@ struct inventory_query {
 	size_t slot_count;
 	struct database *reader;
 	uint64_t backup_index; /* the log index of the latest backup, or 0 */
-	bool has_no_backup;
+	bool has_no_backup, is_backup_lost;
 	struct schedule_memo memo;
 	size_t count_max, size, work;
 	Craton__InventoryPage *page;
@@ -175,7 +175,8 @@ static enum err mark_if_alone(const struct inventory_query *inventory,
  * and `version` are the log indexes of the object's creation and of its last change. An
  * `added_index` of 0 means that the object is older than every recorded backup. An undelete counts
  * as a change, and not as a creation. The backup has such an object at least as a destroyed one,
- * which can be undeleted for a whole grace period after a restore. */
+ * which can be undeleted for a whole grace period after a restore. If the latest backup is lost,
+ * the cluster cannot tell which of its objects an earlier backup has. */
 static Craton__InBackup compare_with_backup(const struct inventory_query *inventory,
                                             const struct slot_record *slot, uint64_t added_index,
                                             uint64_t version)
@@ -183,7 +184,7 @@ static Craton__InBackup compare_with_backup(const struct inventory_query *invent
 	uint64_t index = inventory->backup_index;
 	if (inventory->has_no_backup || added_index > index)
 		return CRATON__IN_BACKUP__IN_BACKUP_LACKS;
-	if (!index)
+	if (!index || inventory->is_backup_lost)
 		return CRATON__IN_BACKUP__IN_BACKUP_UNKNOWN;
 	return version > index || slot->undeleted_index > index ? CRATON__IN_BACKUP__IN_BACKUP_OLDER
 	                                                        : CRATON__IN_BACKUP__IN_BACKUP_HAS;
@@ -316,6 +317,7 @@ static enum err list_objects(struct inventory_query *inventory, struct directory
 	struct backup_mark mark = { .backup_index = 0 };
 	enum err err = directory_backup_mark(directory, &mark);
 	inventory->backup_index = mark.backup_index;
+	inventory->is_backup_lost = mark.is_lost;
 	inventory->has_no_backup = directory_level(directory) >= BACKUP_LEVEL &&
 	                           directory_find_setting(directory, SETTING_BACKUP) ==
 	                                   ERR_NOT_FOUND;

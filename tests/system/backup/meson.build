@@ -1,6 +1,7 @@
 # Backups, spare tokens, restore and recovery. ../meson.build explains the tables.
 needs = {
   'backup': [keys_program, hold_backup],
+  'backup-follow': teller_program,
   'recover': [keys_program, teller_program, kill_at_program, fault_disk],
   'restore': teller_program,
   'restore-faults': [keys_program, kill_at_program, fault_disk],

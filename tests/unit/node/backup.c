@@ -6,6 +6,7 @@
 #include "node/request/ticket.h"
 #include "node/usage/usage.h"
 #include "store/audit.h"
+#include "store/cluster/backup_mark.h"
 #include "store/setting_types.h"
 #include "tests/unit/node/asks.h"
 #include <fcntl.h>
@@ -544,7 +545,7 @@ static void backup_of_a_former_domain_is_not_recorded(void)
 
 /* ---- failures of backup jobs */
 
-static void report_failure(char *cause)
+static void report_loss(char *cause, uint64_t lost_index)
 {
 	struct id id = id_random();
 	Craton__Fault fault;
@@ -552,8 +553,14 @@ static void report_failure(char *cause)
 	body.id = data_of(&id);
 	body.is_follower = is_follower;
 	body.failure = cause;
+	body.index = lost_index;
 	REQUEST(BACKUP_END, backup_end, body);
 	CHECK_EQUAL(talk_rv(&talk, &request, &fault), CKR_OK);
+}
+
+static void report_failure(char *cause)
+{
+	report_loss(cause, 0);
 }
 
 /* The status is valid until the next call. */
@@ -601,12 +608,41 @@ static void cause_of_a_failure_is_escaped_and_cut(void)
 	CU_ASSERT_PTR_NULL(strpbrk(status->backup_failures[0]->cause, "\033\n"));
 }
 
-static size_t count_shown(uint64_t era, int64_t age_ms)
+static bool is_latest_lost(void)
+{
+	struct backup_mark mark;
+	CU_ASSERT_EQUAL_FATAL(directory_backup_mark(house.node->directory, &mark), ERR_OK);
+	return mark.is_lost;
+}
+
+static void loss_of_the_latest_backup_is_kept_until_any_job_saves(void)
+{
+	begin_without_backups();
+	become_follower("backup:one", "192.0.2.1:4000");
+	save_backup();
+	uint64_t index = read_failures()->backup_index;
+
+	report_loss((char[]){ "full" }, index - 1);
+	CU_ASSERT_FALSE(is_latest_lost());
+	report_loss((char[]){ "full" }, index);
+	CU_ASSERT_TRUE(is_latest_lost());
+	report_failure((char[]){ "no folder" });
+	CU_ASSERT_TRUE(is_latest_lost());
+
+	is_follower = false;
+	save_backup();
+	is_follower = true;
+	report_loss((char[]){ "full" }, index);
+	CU_ASSERT_FALSE(is_latest_lost());
+}
+
+static size_t count_shown(uint64_t era, int64_t age_ms, uint64_t lost_index)
 {
 	uint8_t packed[64];
 	struct setting_event event;
 	Craton__BackupFailure failure = CRATON__BACKUP_FAILURE__INIT;
 	failure.era = era;
+	failure.lost_index = lost_index;
 	failure.reported_ms = clock_wall_ms() - age_ms;
 	setting_event_init(&event, SETTING_BACKUP_FAILURE "1", packed,
 	                   craton__backup_failure__pack(&failure, packed));
@@ -617,10 +653,19 @@ static size_t count_shown(uint64_t era, int64_t age_ms)
 static void failure_of_another_era_or_of_an_abandoned_job_is_not_shown(void)
 {
 	begin_without_backups();
-	CHECK_EQUAL(count_shown(0, BACKUP_FAILURE_SHOWN_MS / 2), 1);
-	CHECK_EQUAL(count_shown(0, 2 * BACKUP_FAILURE_SHOWN_MS), 0);
-	CHECK_EQUAL(count_shown(0, -2 * BACKUP_FAILURE_SHOWN_MS), 0);
-	CHECK_EQUAL(count_shown(1, 0), 0);
+	CHECK_EQUAL(count_shown(0, BACKUP_FAILURE_SHOWN_MS / 2, 0), 1);
+	CHECK_EQUAL(count_shown(0, 2 * BACKUP_FAILURE_SHOWN_MS, 0), 0);
+	CHECK_EQUAL(count_shown(0, -2 * BACKUP_FAILURE_SHOWN_MS, 0), 0);
+	CHECK_EQUAL(count_shown(1, 0, 0), 0);
+}
+
+static void abandoned_job_is_shown_while_its_lost_backup_is_the_latest(void)
+{
+	begin_without_backups();
+	save_backup();
+	uint64_t index = read_failures()->backup_index;
+	CHECK_EQUAL(count_shown(0, 2 * BACKUP_FAILURE_SHOWN_MS, index), 1);
+	CHECK_EQUAL(count_shown(0, 2 * BACKUP_FAILURE_SHOWN_MS, index - 1), 0);
 }
 
 static void failure_is_not_recorded_before_the_gate_opens(void)
@@ -653,6 +698,8 @@ TESTS_WITH("node backup", NULL, tear_down, SAY(a_fetched_backup_is_forgotten_and
            SAY(backup_of_a_follower_is_not_confirmed_without_a_majority),
            SAY(backup_of_a_killed_follower_expires_soon), SAY(a_node_that_stops_ends_its_backups),
            SAY(failure_is_shown_until_the_same_job_saves),
+           SAY(loss_of_the_latest_backup_is_kept_until_any_job_saves),
+           SAY(abandoned_job_is_shown_while_its_lost_backup_is_the_latest),
            SAY(cause_of_a_failure_is_escaped_and_cut),
            SAY(failure_of_another_era_or_of_an_abandoned_job_is_not_shown),
            SAY(backup_has_the_format_that_its_client_reads),

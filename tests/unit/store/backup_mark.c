@@ -328,6 +328,47 @@ static void backup_without_an_index_leaves_earlier_objects_unknown(void)
 	world_end(&world);
 }
 
+static void record_loss(const char *name, uint64_t index)
+{
+	uint8_t packed[32];
+	char text[SETTING_NAME_MAX];
+	Craton__BackupFailure failure = CRATON__BACKUP_FAILURE__INIT;
+	Craton__SettingChanged change = CRATON__SETTING_CHANGED__INIT;
+	failure.lost_index = index;
+	snprintf(text, sizeof text, SETTING_BACKUP_FAILURE "%s", name);
+	change.name = text;
+	change.value = (ProtobufCBinaryData){ craton__backup_failure__pack(&failure, packed),
+		                              packed };
+	CHECK_EQUAL(world_do(&world, EVENT_WITH(SETTING_CHANGED, setting_changed, &change), NULL),
+	            OUTCOME_DONE);
+}
+
+static void lost_backup_vouches_for_no_object_until_there_is_a_later_one(void)
+{
+	begin_at_level("6");
+	create_key(1);
+	uint64_t earlier = world.index;
+	record_backup(earlier);
+	record_backup(world.index);
+	create_key(2);
+	record_loss("2", earlier);
+	CHECK_EQUAL(find_state(1), HAS);
+
+	record_loss("1", read_mark().backup_index);
+	CHECK_EQUAL(find_state(1), UNKNOWN);
+	CHECK_EQUAL(find_state(2), LACKS);
+	refound_cluster(false);
+	CHECK_EQUAL(find_state(1), UNKNOWN);
+
+	record_backup(world.index);
+	CHECK_EQUAL(find_state(1), HAS);
+
+	record_loss("1", read_mark().backup_index);
+	refound_cluster(true);
+	CHECK_EQUAL(find_state(1), HAS);
+	world_end(&world);
+}
+
 TESTS("store backup mark", SAY(object_is_compared_by_its_creation_and_last_change),
       SAY(index_stays_within_the_gate_and_the_log_and_never_goes_back),
       SAY(undelete_counts_as_a_change_of_what_the_backup_has),
@@ -337,4 +378,5 @@ TESTS("store backup mark", SAY(object_is_compared_by_its_creation_and_last_chang
       SAY(backup_that_raced_leaves_the_time_of_the_first_change_after_it),
       SAY(pruned_requests_do_not_understate_the_age),
       SAY(recovery_keeps_the_mark_and_a_restored_directory_is_in_its_backup),
-      SAY(backup_without_an_index_leaves_earlier_objects_unknown))
+      SAY(backup_without_an_index_leaves_earlier_objects_unknown),
+      SAY(lost_backup_vouches_for_no_object_until_there_is_a_later_one))

@@ -227,7 +227,7 @@ static void report_to_cluster(const struct options *options, bool is_follower,
 	                                      &(struct complaint){ "" }) != ERR_OK)
 		return;
 
-	backup_report_failure(&admin, is_follower, cause);
+	backup_report_failure(&admin, is_follower, 0, cause);
 	admin_close(&admin);
 }
 

@@ -347,13 +347,15 @@ enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *
 }
 
 /* The report has no request of its own, because an older node would audit an unknown one. */
-void backup_report_failure(struct admin *admin, bool is_follower, const struct complaint *cause)
+void backup_report_failure(struct admin *admin, bool is_follower, uint64_t lost_index,
+                           const struct complaint *cause)
 {
 	Craton__BackupEnd body = CRATON__BACKUP_END__INIT;
 	struct id id = id_random();
 	struct complaint copy = *cause;
 	body.id = (ProtobufCBinaryData){ ID_SIZE, id.bytes };
 	body.is_follower = is_follower;
+	body.index = lost_index;
 	body.failure = copy.text;
 	admin_mutate(admin, REQUEST_FOR(backup_end, &body), NULL, &(struct complaint){ "" });
 }

@@ -92,9 +92,11 @@ enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *
 
 /*
  * Tells the cluster why a backup job has no current backup. `craton status` shows that until the
- * same job saves one. Each member is tried once, and a failure is ignored.
+ * same job saves one. `lost_index` is the log index of the job's latest backup if that is damaged
+ * or gone, and otherwise 0. Each member is tried once, and a failure is ignored.
  */
-void backup_report_failure(struct admin *admin, bool is_follower, const struct complaint *cause);
+void backup_report_failure(struct admin *admin, bool is_follower, uint64_t lost_index,
+                           const struct complaint *cause);
 
 /*
  * backup_follow.c implements `craton backup follow`, which saves a backup after each change to a

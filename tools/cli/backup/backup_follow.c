@@ -56,7 +56,8 @@ static void tell_cluster(struct follower *follower)
 	if (!*follower->failure.text || !deadline_passed(follower->report_due))
 		return;
 
-	backup_report_failure(&follower->admin, true, &follower->failure);
+	uint64_t lost_index = follower->watch.is_lost ? follower->watch.index : 0;
+	backup_report_failure(&follower->admin, true, lost_index, &follower->failure);
 	follower->report_due = deadline_in(REPORT_MS);
 }
 

@@ -291,6 +291,11 @@ static enum err check_dispensable(struct retire_task *task)
 		                "its token would open no backup at all. Run `craton backup save "
 		                "FILE` first, or add --force",
 		                task->config->name);
+	if (task->history.lost_index == task->history.backup_index)
+		return complain(&task->complaint, ERR_REFUSED,
+		                "the backup follower has lost the latest backup, and there may be "
+		                "no other under the new domain keys. Run `craton backup save FILE` "
+		                "first, or add --force");
 	return ERR_OK;
 }
 
