@@ -175,7 +175,8 @@ bool standalone_can_write_backups(struct standalone *server)
 	return child_run(&(struct child){ .run = test_access, .context = server }) == 0;
 }
 
-/* A file system that refuses this may still let the user in. test_access decides. */
+/* A failure is ignored: a file system that refuses the change of owner may still let the user
+ * write. test_access checks that. */
 static enum err give_to_node_user(void *context, const char *file)
 {
 	const struct setup *setup = &((const struct standalone *)context)->nodes[0].setup;
@@ -192,8 +193,8 @@ void standalone_hand_over_backups(struct standalone *server)
 		                          server);
 }
 
-/* The user craton has another uid on a new server, so it also gets the lost server's backups. A
- * folder with other files keeps its owner. */
+/* The user craton may have another uid on a new server, so it is also made the owner of the lost
+ * server's backups. A folder that has other files keeps its owner. */
 static enum err open_folder(struct standalone *server)
 {
 	const char *folder = server->record.backup.text;

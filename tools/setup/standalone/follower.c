@@ -33,8 +33,9 @@ static pid_t find_follower(const struct standalone *server)
 	return standalone_find_lock_holder(standalone_file(server, FOLLOWER_LOCK));
 }
 
-/* A record lock ends when its process closes any descriptor of the file. So the program inherits
- * all descriptors as they are, and the others close by themselves. */
+/* Takes the lock, and executes the follower. A record lock ends when its process closes any
+ * descriptor of the file. So no descriptor is moved or closed before the exec, and the unneeded
+ * ones rely on close-on-exec. */
 static int become_follower(void *context)
 {
 	const struct standalone *server = context;
@@ -79,7 +80,8 @@ static enum err stop_process(struct standalone *server)
 
 /* ---- The follower's service */
 
-/* Without RequiresMountsFor, the backups could fill the folder below a missing mount. */
+/* Without RequiresMountsFor, the backups could go to the disk under the mount point while their own
+ * disk is not mounted. */
 static enum err write_drop_in(struct standalone *server, bool *is_written)
 {
 	const char *folder = server->record.backup.text;
@@ -193,7 +195,8 @@ static enum err save_backup(struct standalone *server, struct complaint *why)
 	const char *folder = server->record.backup.text;
 	struct subcommand save;
 
-	/* Root could write below a missing mount, where no restore would look. */
+	/* If the disk is not mounted, root could write to the disk under the mount point, where no
+	 * restore would look. */
 	if (!standalone_has_backup(folder))
 		return complain(why, ERR_CONFIG, "%s has no backup; mount its disk", folder);
 
@@ -206,7 +209,8 @@ static enum err save_backup(struct standalone *server, struct complaint *why)
 	return err;
 }
 
-/* The follower pauses between backups, and the owner may be about to remove the server. */
+/* The follower pauses between backups, so its latest may lack the newest keys. The owner may be
+ * about to remove the server. */
 static enum err save_last_backup(struct standalone *server)
 {
 	struct complaint why = { "" };

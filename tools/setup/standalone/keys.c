@@ -32,8 +32,8 @@ char *standalone_format_key_uri(const char *token, const json_t *key)
 /* ---- Offers */
 
 struct offer_result {
-	/* The result of identify_key for each key that the offers of this run match, as the keys of
-	 * an object. */
+	/* The set of keys that this run's offers match. It is a JSON object whose member names are
+	 * the results of identify_key. */
 	json_t *identities;
 
 	/* For the latest URI: whether it has matched a key, and whether some HSM could not be
@@ -99,7 +99,8 @@ static enum err offer_on_node(struct standalone *server, struct standalone_node 
 	return err;
 }
 
-/* The offer would otherwise cover a key that gets this label later. */
+/* Refuses a URI that matches no key. It withdraws the new offers of that URI, which would otherwise
+ * cover a key that gets this label later. */
 static enum err refuse_uri(struct standalone *server, const char *uri,
                            const struct offer_result *result)
 {
@@ -229,7 +230,8 @@ static const json_t *find_namesake(const json_t *keys, const json_t *key, const 
 	return NULL;
 }
 
-/* The advice to copy a key must not lead the owner to overwrite another one. */
+/* Reports a key that the node `lacking` does not have. If that node has another key with the same
+ * label, the owner must not simply be advised to copy the key over it. */
 static void report_partial_key(const struct standalone *server, const json_t *keys,
                                const json_t *key, const struct standalone_node *lacking)
 {
@@ -277,7 +279,7 @@ static bool has_rival(const struct standalone *server, const json_t *keys, const
 	return false;
 }
 
-/* The trial reports each HSM that lacks an attached key. */
+/* An HSM that lacks a key which is attached already is reported later, by trial.c. */
 static enum err attach_common_keys(struct standalone *server, const json_t *keys,
                                    const json_t *identities)
 {
@@ -367,7 +369,8 @@ enum err standalone_offer_restored_keys(struct standalone *server)
 	struct path slot = path_format("%lld", (long long)record->slot);
 	struct subcommand list, offered;
 
-	/* The first backup follows this step, and so shows that it is done. */
+	/* The first backup is taken after this step. So a restored server without a backup may have
+	 * been interrupted before the step was complete. */
 	bool is_interrupted = record->is_restored && !record->is_backed_up &&
 	                      !server->options->backup;
 	if (!server->options->is_restore && !is_interrupted)

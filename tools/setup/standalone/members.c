@@ -221,9 +221,9 @@ static enum err has_trusted_level(struct standalone *server, const struct standa
 	return err;
 }
 
-/* A node that has been the sponsor stays it, so that one SO PIN is enough, and --from-so-pin-file
- * reaches no other token. Otherwise a given token is preferred, because a script may have named the
- * file with its SO PIN. */
+/* A node whose SO PIN was read already stays the sponsor, so that one SO PIN is enough, and the PIN
+ * of --from-so-pin-file reaches no other token. Otherwise a token on the command line is preferred,
+ * because a script may have named the file with its SO PIN. */
 static struct standalone_node *choose_sponsor(struct standalone *server,
                                               const struct standalone_node *excluded)
 {
@@ -241,8 +241,8 @@ static struct standalone_node *choose_sponsor(struct standalone *server,
 	return chosen;
 }
 
-/* The message advises --so-pin-file, which is the new token's option unless the sponsor is given.
- */
+/* Passes on the error about the sponsor's SO PIN. That text advises --so-pin-file, which is only
+ * for the tokens on the command line. For any other sponsor it is changed to --from-so-pin-file. */
 static enum err refuse_so_pin(struct standalone *server, const struct standalone_node *node)
 {
 	const char *text = node->setup.complaint.text;
@@ -262,7 +262,8 @@ static enum err read_so_pin(struct standalone *server, struct standalone_node *n
 	if (given && (given->so_pin.held || (given->so_pin.file && !node->so_pin.file)))
 		setup->so_pin = &node->given->so_pin;
 
-	/* These hold the PIN of the given tokens, and a wrong SO PIN may erase an HSM. */
+	/* These variables lead to the SO PIN of the tokens on the command line. It must not reach
+	 * another HSM, because a wrong SO PIN may erase an HSM. */
 	if (!given) {
 		unsetenv(SO_PIN_VARIABLE);
 		unsetenv("CREDENTIALS_DIRECTORY");
@@ -396,7 +397,7 @@ static void prepare_admission(const struct standalone *server, const struct stan
 		subcommand_add_option(add, "--accept-level", "user");
 }
 
-/* A node that an interrupted run has enrolled shows no code. */
+/* Returns true if an interrupted run has enrolled the node. Its `join` then prints no join code. */
 static bool is_enrolled(const struct standalone_node *node)
 {
 	const struct setup *setup = &node->setup;
@@ -457,7 +458,8 @@ static enum err add_node(struct standalone *server, struct standalone_node *node
 
 /* ---- Lost nodes */
 
-/* `join` would take a node with a [founder] section for a cluster that was founded by mistake. */
+/* The section [founder] is removed first, because `join` would take such a node for a cluster that
+ * was founded by mistake. */
 static enum err rejoin_node(struct standalone *server, struct standalone_node *node)
 {
 	fprintf(stderr, "Setting up node %s again.\n", node->setup.name);
@@ -503,8 +505,9 @@ static enum err add_spare(struct standalone *server, struct given_token *token)
 	if (err != ERR_OK)
 		return err;
 
-	/* A restored cluster may know this spare, but its settings were lost with the old server.
-	 * `spare create` refuses such a name. If the name is unknown, the removal fails. */
+	/* A restored cluster may still list this spare, whose settings were lost with the old
+	 * server. `spare create` refuses a listed name, so the entry is removed first. If there is
+	 * none, the removal fails, which is ignored. */
 	if (server->record.is_restored && token->probe.has_domain && !*server->record.spare.text)
 		unregister_spare(server, token->mark, &(struct complaint){ "" });
 

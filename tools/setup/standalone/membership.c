@@ -17,7 +17,8 @@ struct namesakes {
 	/* The entry with the highest id, or NULL. Only that one can be a member. */
 	const Craton__Member *latest;
 
-	/* True if any of the entries is removed, and if the one of the node's own state is. */
+	/* `has_removed` is true if any of the entries is removed. `is_self_removed` is true if the
+	 * entry with the node's own id is. */
 	bool has_removed, is_self_removed;
 };
 
@@ -49,7 +50,7 @@ static struct namesakes find_namesakes(const Craton__MemberListReply *list,
 	return found;
 }
 
-/* A recovery removes the node's record of its peers. */
+/* The node counts as alone if it has no record of its peers. A recovery removes that record. */
 bool standalone_is_alone(const struct standalone_node *node)
 {
 	return node->is_complete && !node->is_lost &&
@@ -74,7 +75,8 @@ static int write_removal_note(void *context)
 	return 0;
 }
 
-/* The note keeps later runs from starting the node, and makes `join` set its state aside. */
+/* Stops the node, and notes in its folder that it was removed. The note keeps later runs from
+ * starting the node, and makes `join` set its state aside. */
 static enum err shut_out_node(struct standalone *server, struct standalone_node *node)
 {
 	struct removal_note note = { server, node };
@@ -107,7 +109,8 @@ static enum err review_node(struct standalone *server, struct standalone_node *n
 	return ERR_OK;
 }
 
-/* Only a node that serves has a current list. A recovered node's list replaces all others. */
+/* Chooses the node to ask for the list of members. Only a node that serves has a current list. A
+ * recovered node is preferred, because the recovery has made the others' lists obsolete. */
 static struct standalone_node *choose_source(struct standalone *server)
 {
 	struct standalone_node *chosen = NULL;

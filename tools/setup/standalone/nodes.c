@@ -11,7 +11,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-/* The time that a node gets to start, without the test of its token. */
+/* The time that a node gets to start. The survey of its token does not count towards it. */
 #define START_MS 30000
 #define POLL_MS 25
 
@@ -45,7 +45,7 @@ bool standalone_is_working(const struct standalone *server, const struct standal
 	return is_working;
 }
 
-/* A node without a leader is sound: its trouble lies with the others. */
+/* The lack of a leader is not reported as this node's failure, because the other nodes cause it. */
 const char *standalone_diagnose_node(const struct standalone *server,
                                      const struct standalone_node *node, const json_t *status)
 {
@@ -145,7 +145,8 @@ enum err standalone_await_leftovers(struct standalone *server)
 		if (node->is_complete && !node->is_lost)
 			continue;
 
-		/* A node in the background is ended too, because it may be ending already. */
+		/* A node that a killed run has left in the background is stopped too. It may be
+		 * stopping already, so it cannot be relied on. */
 		for (; has_leftover(&node->setup) && !deadline_passed(deadline);
 		     poll(NULL, 0, POLL_MS))
 			if (node->setup.config.file)
@@ -187,7 +188,8 @@ static enum err launch_node(struct standalone *server, struct standalone_node *n
 	return err;
 }
 
-/* A node whose set-up was interrupted may be a voter already, which the others need. */
+/* A node whose set-up was interrupted is started too, because the others may need its vote
+ * already. */
 static bool needs_start(const struct standalone_node *node)
 {
 	const struct node_config *config = &node->setup.config;

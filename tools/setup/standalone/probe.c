@@ -86,9 +86,10 @@ static struct hsm_settings describe_probe(const struct setup *probe)
 		                      probe->variable_count };
 }
 
-/* Equal marks do not prove one device: all TPMs have the same serial number. So a module with other
- * variables may show another device, and `craton checkup` reports the doubt. With new keys, the
- * doubt is too dangerous. */
+/* Equal marks do not prove that two tokens are one device: all TPMs have the same serial number. So
+ * the module and its variables must be equal too; if only the marks are, `craton checkup` warns.
+ * With new keys, equal marks are enough, because two names for one token would leave no second copy
+ * of the domain keys. */
 static bool is_same_token(const struct standalone *server, const struct given_token *token,
                           const char *mark, struct hsm_settings other)
 {
@@ -205,8 +206,9 @@ static enum err check_domain(struct standalone *server, struct given_token *toke
 	return ERR_OK;
 }
 
-/* No domain keys can be stored beside an earlier domain's RSA pair. In the node's own HSM, the pair
- * is this server's, and comes again with the other keys. Any other pair may still be needed. */
+/* No domain keys can be stored beside an earlier domain's RSA pair. If the token is the replaced
+ * node's own HSM, the pair is this server's. It can be removed, because the enrolment brings it
+ * back. Any other pair may still be needed, so its token is refused. */
 static enum err check_stray_pair(struct standalone *server, struct given_token *token)
 {
 	struct setup *probe = &token->probe;
@@ -342,7 +344,7 @@ static enum err probe_token(struct standalone *server, struct given_token *token
 	if (!token->is_new)
 		return token->node ? ERR_OK : probe_old_spare(server, token);
 
-	/* The questions name a token only by its label. */
+	/* The prompts for PINs name a token only by its label, which two tokens may share. */
 	if (has_namesake(server, token))
 		fprintf(stderr, "Token %zu of %zu:\n", (size_t)(token - server->tokens) + 1,
 		        server->token_count);

@@ -171,7 +171,8 @@ enum err standalone_check_replacement(struct standalone *server)
 	return ERR_OK;
 }
 
-/* The node's own check would come too late, when its settings name the token already. */
+/* Refuses a token with the domain keys of another cluster. The node would refuse it too, but only
+ * after its settings have been changed to that token. */
 static enum err check_domain(struct standalone *server, struct given_token *token)
 {
 	struct subcommand status;
@@ -304,7 +305,8 @@ static enum err enrol_token(struct standalone *server, struct given_token *token
 {
 	struct subcommand enrol;
 
-	/* After switch_files has noted the token as empty, this removes incomplete keys. */
+	/* Remove the leftover RSA pair. setup_inspect_token removes incomplete keys from a token
+	 * that switch_files has noted as empty. */
 	if (token->has_stray_pair && setup_inspect_token(&token->probe) != ERR_OK)
 		return complain(&server->complaint, ERR_TOKEN, "%s", token->probe.complaint.text);
 

@@ -306,7 +306,8 @@ static enum err check_keys(struct standalone *server)
 	return ERR_OK;
 }
 
-/* The test of a token runs in this folder, but its node does not. */
+/* Refuses a relative path in --environment. It would work in the test of the token, which runs in
+ * the current folder, but not in the node. */
 static enum err check_variables(struct standalone *server)
 {
 	const struct option_list *pairs = &server->common->environment;

@@ -266,7 +266,8 @@ static enum err create_client(struct standalone *server, struct path file)
 	return err;
 }
 
-/* A running application reads its list of members only while it reaches none of them. */
+/* Adds the node to the applications' settings, or removes it. A running application rereads that
+ * list only while it reaches no member, so it needs a restart to use a new node. */
 static enum err update_member(struct standalone *server, const char *file,
                               const struct standalone_node *node)
 {

@@ -14,7 +14,8 @@ static enum err renew_certificates(struct standalone *server)
 {
 	struct subcommand renew;
 
-	/* The renewal fails while a node is down, and the trial has more to say about that. */
+	/* The renewal would fail while a node is down, so it is skipped. trial.c reports that
+	 * node. */
 	for (size_t i = 0; i < COUNT(server->nodes); i++)
 		if (server->nodes[i].is_complete && !setup_is_running(&server->nodes[i].setup))
 			return ERR_OK;
@@ -31,14 +32,16 @@ static enum err start_renewal(struct standalone *server)
 	if (!server->has_systemd)
 		return renew_certificates(server);
 
-	/* A new node knows of no successful run yet. The checkup reports a failure of this one. */
+	/* Run the renewal once, because a new node has no record of a successful run. If it fails,
+	 * the checkup reports that. */
 	if (standalone_run_systemctl("is-enabled " RENEWAL_UNIT ".timer")) {
 		if (server->has_new_node)
 			standalone_run_systemctl("start " RENEWAL_UNIT ".service");
 		return ERR_OK;
 	}
 
-	/* The timer is enabled last, so that a failed run is repeated. */
+	/* The timer is enabled last, so that the next `cratond standalone` repeats a failed
+	 * renewal. */
 	server->is_changed = true;
 	if (standalone_run_systemctl("start " RENEWAL_UNIT ".service") &&
 	    standalone_run_systemctl("enable --now " RENEWAL_UNIT ".timer"))
@@ -81,8 +84,9 @@ static enum err open_slot(struct standalone *server)
 	return err == ERR_OK ? standalone_offer_restored_keys(server) : err;
 }
 
-/* A further member may wait for votes, so a slot that exists is served first. The backups and the
- * renewal are started again after the members, and only a failure there counts. */
+/* Adding a member may wait for votes, so an existing slot is opened to applications first. The
+ * backups and the renewal are started here, and again after the members are added. Only a failure
+ * of that second start fails the command. */
 static enum err serve_before_votes(struct standalone *server)
 {
 	bool has_slot = server->record.slot || server->record.is_restored;

@@ -274,7 +274,8 @@ enum node_health standalone_await_health(const struct standalone *server,
 
 /* ---- membership.c: the cluster's list of members */
 
-/* Returns true if the node has met no other since it has founded or recovered the cluster. */
+/* Returns true if the node has had no contact with another node since it founded or recovered the
+ * cluster. */
 bool standalone_is_alone(const struct standalone_node *node);
 
 /* Stops each node that the cluster has removed. Such a node is no longer complete if the owner has

@@ -103,7 +103,7 @@ struct path standalone_name_spare(const char *mark)
 	return path_format("spare-%.7s", *mark ? mark : NO_MARK);
 }
 
-/* The administrator's settings list no witness, so it is among the unnamed members. */
+/* The administrator's settings list no witness, so the status has it in the array "unnamed". */
 const json_t *standalone_find_member(const json_t *status, const struct standalone_node *node)
 {
 	const char *name = node->setup.name;

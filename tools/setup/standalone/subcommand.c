@@ -76,7 +76,7 @@ void subcommand_add_secret(struct subcommand *command, const char *option,
 
 /* ---- Starting */
 
-/* These would give a command another PIN, cluster or token than the one that it is told. */
+/* These variables would give a command another PIN, cluster or token than its options name. */
 static const char *const removed_variables[] = {
 	"CRATON_ADMIN_CONF",
 	"CRATON_AUTHORITY",
@@ -98,7 +98,8 @@ static void close_descriptor(int *fd)
 	*fd = -1;
 }
 
-/* The node that `cratond join` leaves running keeps the files open. */
+/* Closing the files would not erase the secrets, because the node that `cratond join` leaves
+ * running keeps them open. */
 static void wipe_secrets(struct subcommand *command)
 {
 	for (size_t i = 0; i < command->secret_count; i++) {
@@ -269,7 +270,7 @@ void subcommand_rename_options(char *text)
 }
 
 /* Returns the messages without the last newline, or NULL if memory runs out. The caller frees them.
- * The file's position is the command's, and must not change. */
+ * The file's offset must not change, because the command shares it. */
 static char *read_messages(const struct subcommand *command)
 {
 	char *text = malloc(MESSAGES_SIZE_MAX + 1);

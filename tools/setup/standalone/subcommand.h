@@ -92,7 +92,8 @@ void subcommand_skip_messages(struct subcommand *command);
 enum err subcommand_run(struct subcommand *command, struct complaint *complaint);
 
 /* Works like subcommand_run, but a command that prints its result counts as successful whatever its
- * exit status. `member` names a member of the JSON that a mere error lacks. */
+ * exit status. The JSON counts as a result, and not as an error report, if it has the field
+ * `member`. */
 enum err subcommand_query(struct subcommand *command, const char *member,
                           struct complaint *complaint);
 

@@ -173,8 +173,8 @@ static bool is_recorded_spare(const struct standalone *server, const struct give
 	       strcmp(uri, server->record.spare.text) == 0;
 }
 
-/* One token alone would take all new keys with it, backups included. A restore is exempt, because
- * the keys exist already. */
+/* Refuses --new-keys with a single token, because its loss would make all new keys and their
+ * backups useless. A restore is exempt, because the keys exist already. */
 static enum err check_redundancy(struct standalone *server)
 {
 	const struct standalone_record *record = &server->record;

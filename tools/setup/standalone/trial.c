@@ -89,9 +89,9 @@ static bool offers_label(const struct trial *trial, const char *node, const char
 	return false;
 }
 
-/* Returns the number of resident keys that the node holds, and sets `problem` if it lacks one.
- * Another key of the same label replaces an earlier problem: each search tests that key again, so
- * the node reports only that it has not finished. */
+/* Returns the number of resident keys that the node holds, and sets `problem` if it lacks one. If
+ * its HSM has a different key with the same label, that finding overwrites `problem`. Each search
+ * tests such a key again, so the node itself reports only that its search has not finished. */
 static size_t count_held_keys(const struct trial *trial, const char *node,
                               struct complaint *problem)
 {
