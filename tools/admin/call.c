@@ -228,8 +228,9 @@ static enum err check_index(struct admin *admin, const struct client_member *mem
 	return doubt_check_member(admin, member, complaint);
 }
 
-/* A member sends heartbeats while its token hangs. So the first slow attempt at a change that needs
- * any member's token is given up early, if there is another member. */
+/* Returns true if a slow attempt may be given up early, because a member sends heartbeats even
+ * while its token hangs. That applies to a change that needs a token, if there is another member
+ * and no attempt has timed out yet. */
 static bool may_cut_short(const struct admin_call *call)
 {
 	const struct request_type *type = request_type(&call->request);

@@ -99,7 +99,8 @@ static json_t *fetch_settings(struct admin *admin)
 	return settings;
 }
 
-/* The nodes' own words are compared, because a value has several spellings. Releases `before`. */
+/* Sets "changed" in the JSON result, and releases `before`. It compares the values that the nodes
+ * report before and after, because the typed value may be another spelling of the same one. */
 static void report_change(struct admin *admin, const char *name, json_t *before)
 {
 	json_t *after = fetch_settings(admin);

@@ -331,7 +331,8 @@ static enum err create_own_authority(struct setup *setup)
 		fprintf(stderr, "cratond: " AUTHORITY_UNENCRYPTED_FORMAT "\n",
 		        shell_word_quote(files->folder).text);
 
-	/* Before a restore, the operator usually means the old authority, and may have mistyped. */
+	/* Before a restore, the operator usually wants the old authority, and may have mistyped its
+	 * folder. */
 	if (err == ERR_OK && setup->options->is_settings_only)
 		fprintf(stderr,
 		        "cratond: %s held no authority, so a new one was made there; the "

@@ -433,7 +433,8 @@ const char *setup_compare_own_settings(const struct setup *setup)
 	return setup->has_other_addresses ? SETUP_ADDRESS_OPTIONS : NULL;
 }
 
-/* Other addresses come last, because they are the only difference that a move may have. */
+/* A difference in the addresses is returned only if nothing else differs, because it is the only
+ * one that is allowed when a node moves. */
 const char *setup_compare_settings(const struct setup *setup)
 {
 	const char *interval = setup->options->resident_check_interval;
@@ -486,7 +487,8 @@ enum err setup_remove_founder(struct setup *setup)
 
 /* ---- adding a second token */
 
-/* A section [resident] without a module has only the check_interval, which the new one keeps. */
+/* An existing section [resident] has only the check_interval. It is replaced by one that keeps that
+ * value. */
 static enum err append_second(struct setup *setup, const char *file)
 {
 	struct buf text;
@@ -518,8 +520,8 @@ static enum err adopt_copy(struct setup *setup, const char *copy)
 	return err;
 }
 
-/* The operator may have edited the file, so it is extended and not rewritten. The node must be
- * able to start at any moment, so that happens in a copy. */
+/* The operator may have edited the file, so it is extended and not rewritten. The change is made in
+ * a copy, because the node must be able to start at any moment. */
 enum err setup_append_second(struct setup *setup)
 {
 	struct path copy = setup_file(setup, ".cratond.conf.draft");

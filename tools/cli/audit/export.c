@@ -136,7 +136,8 @@ COMMAND(audit_export_run)(const struct options *options, struct complaint *compl
 	if (path) {
 		json_put_text(json_result(), "file", path);
 	} else {
-		/* An export gets no line for a failure, which `audit verify` would refuse. */
+		/* The export goes to stdout. A failure must add no JSON line there, because `audit
+		 * verify` would refuse that line. */
 		json_result_drop();
 		json_result_begin(false);
 	}

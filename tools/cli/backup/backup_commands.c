@@ -217,8 +217,8 @@ static const char *choose_settings(const struct options *options)
 	return user && strcmp(user->pw_name, NIGHTLY_USER) == 0 ? NIGHTLY_SETTINGS : NULL;
 }
 
-/* With --keep the command is a regular job, whose errors only a log would show. Without it, a
- * mistyped folder must not leave a finding behind. */
+/* Reports a failure only with --keep, which marks a regular job whose errors would otherwise show
+ * only in a log. A folder that is mistyped by hand must not cause a finding. */
 static void report_to_cluster(const struct options *options, bool is_follower,
                               const struct complaint *cause)
 {

@@ -98,7 +98,8 @@ static enum err take(struct backup_contents *contents, const Craton__BackupRecor
 	return ERR_OK;
 }
 
-/* The kernel keeps the pages that are not on the disk yet. A failure is ignored. */
+/* Drops the file from the page cache, except for pages that are not on the disk yet. A failure is
+ * ignored. */
 static void drop_cached_pages(const char *path)
 {
 	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);

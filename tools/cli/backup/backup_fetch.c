@@ -346,7 +346,8 @@ enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *
 	return admin_mutate_retrying(fetch->admin, request, NULL, complaint);
 }
 
-/* The report has no request of its own, because an older node would audit an unknown one. */
+/* The report is sent as a BackupEnd request, because an older node would audit a request that it
+ * does not know. */
 void backup_report_failure(struct admin *admin, bool is_follower, uint64_t lost_index,
                            const struct complaint *cause)
 {

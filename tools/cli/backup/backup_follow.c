@@ -16,9 +16,11 @@
 #define PATIENCE_MS 3000 /* for a silent member, in place of [timeouts] command */
 /* of an attempt, beside its transfer; any more time was spent waiting for a failover */
 #define OVERHEAD_MS 250
-/* A report of a failure is repeated, because it may be lost, or a restore may end it. */
+/* The time between two reports of a failure. A report is repeated because it may get lost, and
+ * because a restore ends the finding. */
 #define REPORT_MS 5000
-/* After this many failed attempts in a row, a failover is no longer the explanation. */
+/* A failure is reported after this many failed attempts in a row. Fewer may come from a
+ * failover. */
 #define FAILURES_MAX 3
 
 struct follower {

@@ -50,7 +50,8 @@ static enum err check_file(struct backup_watch *watch, struct complaint *complai
 	if (stat(path, &status) != 0)
 		return complain(complaint, ERR_IO, "%s: %s", path, strerror(errno));
 
-	/* A job that collects the backups may give them to another user. */
+	/* An unreadable but unchanged file is no loss, because a job that collects the backups may
+	 * give them to another user. */
 	bool is_written = is_rewritten(&watch->status, &status);
 	if (!is_written && access(path, R_OK) != 0 && errno == EACCES)
 		return ERR_OK;

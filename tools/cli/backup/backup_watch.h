@@ -1,7 +1,8 @@
 /*
  * Watches the latest backup of `craton backup follow`, which is the only one that has the latest
- * changes. The file is read again as soon as its size or times change. It is also read each minute,
- * or for a hundredth of the time if that is less, because a disk can damage it without such a sign.
+ * changes. The file is read again as soon as its size or times change. A disk can damage it without
+ * such a sign, so it is also read each minute, or less often if reading would take over 1 % of the
+ * time.
  */
 #pragma once
 #include "common/backup/backup.pb-c.h"

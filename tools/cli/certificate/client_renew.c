@@ -98,7 +98,7 @@ static void find_own_files(struct own_files *out)
 			out->list[out->count++] = auditor;
 	}
 
-	/* The last place is the system's. */
+	/* Leave out the last place, which has the system's settings and not the user's. */
 	for (size_t i = 0; i < CONFIG_PLACES - 1; i++) {
 		struct config_candidate place;
 		struct complaint ignored = { "" };
@@ -110,7 +110,8 @@ static void find_own_files(struct own_files *out)
 }
 
 /* Returns the last failure, and prints the earlier ones. Returns ERR_NOT_FOUND if no file has a
- * certificate that is renewed this way, as that of an administrator who is no approver. */
+ * certificate that this command renews. It does not renew that of an administrator who is no
+ * approver. */
 static enum err renew_own_files(const struct own_files *files, const struct options *options,
                                 struct complaint *complaint)
 {
@@ -176,7 +177,8 @@ static enum err renew_system(const struct options *options, struct complaint *co
 	if (of_root != ERR_OK && of_root != ERR_NOT_FOUND)
 		fprintf(stderr, "craton: warning: %s\n", complaint->text);
 
-	/* On a node's host the timer has done its job, by updating the notes. */
+	/* On a node's host this is no error: the timer is still needed for
+	 * authority_note_update_all. */
 	if (!renewable && has_node()) {
 		printf("This host has a node, and no certificate of a client to renew.\n");
 		json_result_list("certificates");

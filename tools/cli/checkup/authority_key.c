@@ -16,9 +16,9 @@ static void report_key(struct checkup *checkup, const char *node, const char *ke
 	const char *name = strrchr(folder.text, '/');
 	bool is_usual = name && strcmp(name, "/craton-authority") == 0;
 
-	/* Root may have no SSH key, and the operator may be unable to read the folder. After a
-	 * restore, the folder is an older copy, which must neither be deleted nor replace the one
-	 * in use. */
+	/* The advised command uses both the operator's account and sudo, because root may have no
+	 * SSH key, and the operator may be unable to read the folder. After a restore, the folder
+	 * is an older copy, which must neither be deleted nor replace the one in use. */
 	struct path remedy = path_format(
 		"if that is your copy for a disaster, only detach its disk. If the administrator's "
 		"machine has the authority's folder already, delete this key. Otherwise move it "

@@ -132,7 +132,8 @@ static void add_finding(void *context, const struct cluster_finding *finding)
 	if (!place.check || strcmp(place.check, checkup->check) != 0)
 		return;
 
-	/* A server that is left unattended must not fail for that alone. */
+	/* On a standalone server, which may be left unattended, an old check of the spare is only a
+	 * warning. */
 	if (finding->id == FINDING_SPARE_CHECK_OLD && checkup->view->is_standalone)
 		place.level = CHECKUP_WARNING;
 

@@ -86,9 +86,9 @@ static void check_sharing_is_known(struct checkup *checkup, const struct sharing
 			sharing_name_members(checkup->view, sharing->unknown).text);
 }
 
-/* The findings report a last working token only in a cluster with a witness, and on a standalone
- * server that has no other. So this check reports it in all others, and also if failures have left
- * only a token that several nodes share. */
+/* Returns true if this check must report that at most one token works. The findings report a last
+ * working token only in a cluster with a witness, and on a standalone server with a single token.
+ * Nor do they report that failures have left only one device, which several nodes share. */
 static bool must_report_last_token(const struct cluster_view *view, const struct sharing *sharing)
 {
 	if (view->tokens_working >= 2)

@@ -20,7 +20,7 @@ static enum err choose_owner(struct client_install *job)
 	                ", who takes the backups; install the package cratond first");
 }
 
-/* Other names could be those of another client's files. */
+/* Accepts only the usual file names, because any other could overwrite another client's files. */
 static enum err check_names(const struct client_install *job, const struct issue_output *output)
 {
 	const struct client_config *config = &job->archive.config;

@@ -90,21 +90,24 @@ enum err install_arrange_backups(struct client_install *job)
 		return ERR_OK;
 	}
 
-	/* A start would wait for the restart, or be refused after too many. */
+	/* Reset a failed service. Its start would otherwise wait for the pending restart, or be
+	 * refused after too many restarts. */
 	if (!has_last_run_passed(BACKUP_SERVICE)) {
 		SYSTEMCTL("stop", "--quiet", BACKUP_SERVICE);
 		SYSTEMCTL("reset-failed", "--quiet", BACKUP_SERVICE);
 		job->has_changed = true;
 	}
 
-	/* Each further backup would displace an older one. */
+	/* A repeated installation takes no backup, because each further one would displace an older
+	 * one. */
 	job->has_changed |= !is_switched_on(BACKUP_TIMER) || !is_switched_on(FOLLOWER);
 	if (!job->has_changed) {
 		printf(BACKUP_TIMER " and " FOLLOWER " are on already.\n");
 		return ERR_OK;
 	}
 
-	/* One start lets the timer's first run and ours be the same. */
+	/* The units are started together, so that the timer's first run and this command share one
+	 * backup. */
 	if (!SYSTEMCTL("enable", "--quiet", BACKUP_TIMER, FOLLOWER) ||
 	    !SYSTEMCTL("start", "--quiet", BACKUP_TIMER, BACKUP_SERVICE, FOLLOWER))
 		return complain(

@@ -410,8 +410,9 @@ static const struct client_member *find_serving_sponsor(struct admin *admin)
 	return sponsor;
 }
 
-/* A member that does not serve may still refuse this administrator for good, and then the command
- * must not wait. The request for that carries no PIN. */
+/* Returns ERR_BUSY, so that the command waits for a member with a working token. But it first sends
+ * a request without a PIN. If the cluster refuses that for good, waiting is useless, and the
+ * refusal is returned. */
 static enum err explain_missing_sponsor(struct admission_task *admission,
                                         struct complaint *complaint)
 {

@@ -244,7 +244,9 @@ static enum err plan_items(struct attachment *job, bool wants_all, struct compla
 
 /* ---- Requests without a result */
 
-/* A key without a known identity is recognised by its name, if the slot had no other such key. */
+/* Returns true if the slot's key with this `identity` is the one that `item` was to attach. If the
+ * item's identity is unknown, the name decides, unless the slot had another key of that name
+ * before. */
 static bool is_result_of(const struct attach_item *item, struct bytes identity)
 {
 	struct bytes offered = bytes_of_field(item->instance->facts->identity);

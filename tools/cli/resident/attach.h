@@ -63,9 +63,10 @@ struct attachment {
 	size_t act_count;
 };
 
-/* Sends each open key to the first member by name that offers it, and to the next one if that
- * fails. A key in doubt goes to the next member only if that is known to have the same key. Returns
- * an error only if the cluster has refused a request, so that further ones would be of no use. */
+/* Sends each key that has no result yet to the members that offer it, in the order of their names,
+ * until one does not fail. If a failed member may have attached the key, the next one gets it only
+ * if it is known to have the same key. Returns an error only if the cluster has refused a request,
+ * so that further ones would be of no use. */
 enum err attachment_send(struct attachment *job, struct complaint *complaint);
 
 /* Makes all members prove the attached keys, and prints the result for each key. Returns an error

@@ -296,9 +296,9 @@ static enum err complete_if_own(struct admin *admin, const Craton__SlotInfo *cre
 	return complete_slot(admin, slot, created->slot, created->serial, complaint);
 }
 
-/* Concurrent commands send the same request id, which the cluster applies once. It remembers an id
- * for at least an hour, so one whose slot was removed or renamed is followed by the next. Any
- * client could use up these ids, so the last one is random. */
+/* Concurrent commands derive the same request id from the label, so the cluster creates one slot.
+ * It remembers an id for at least an hour. If the slot of that id was removed or renamed, the next
+ * derived id is tried. Any client could use up these ids, so the last one is random. */
 static enum err create_missing(struct admin *admin, const struct new_slot *slot,
                                struct complaint *complaint)
 {

@@ -9,7 +9,8 @@ static unsigned compare_module(const struct uri *uri, const char *path)
 	return uri_compare(uri, &(struct uri_target){ .module_path = path });
 }
 
-/* A URI that an earlier release has printed still names the same key. */
+/* Returns true if the URI's library-version is an earlier release. Such a URI still names the same
+ * key. */
 static bool names_earlier_release(const struct uri *uri)
 {
 	const CK_VERSION *named = &uri->library_version;

@@ -180,8 +180,8 @@ bool live_cluster_await_reports(const struct node_config *config, const struct i
 	/* Let the reports arrive that are on their way, so that they do not count as new. */
 	usleep(REPORT_TRANSIT_MS * 1000);
 
-	/* The last request begins after the deadline. For a spare, one request can use up the whole
-	 * wait, because member_status_fetch waits up to twice for each silent host. */
+	/* One more request is made after the deadline. For a spare, one request can use up the
+	 * whole wait, because member_status_fetch waits up to twice for each silent host. */
 	Craton__Reply *earlier = NULL;
 	bool is_current = false, is_last = false;
 	while (!is_current && !is_last) {

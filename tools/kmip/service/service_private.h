@@ -56,7 +56,7 @@ struct service {
 	int64_t next_login_ms;
 
 	/* The time until which requests wait for a new PIN file. It is set whenever the slot
-	 * refuses a PIN, and not when `wrong_pin` holds one back. */
+	 * refuses a PIN, but not when a PIN stays unsent because of `wrong_pin`. */
 	deadline_ms pin_file_deadline;
 
 	/* The rate limiters for four log lines: a request waits for memory, the slot refuses a

@@ -435,9 +435,10 @@ static bool check_types(struct ttlv item, struct complaint *refusal)
 	return true;
 }
 
-/* In a search, a vendor's field may be a filter. An empty template selects no object.
+/* Returns true if an unlisted field may be skipped. A vendor's field may, except in a search, where
+ * it could be a filter. So may an empty Template-Attribute.
  *
- * Records have vendors' tags of their own. A skipped field never becomes one of those, because the
+ * An object's record uses vendor tags too. A skipped field never gets into it, because the
  * operations take only the names and values of attributes into a record. */
 static bool is_harmless(struct ttlv parent, struct ttlv field, bool is_search)
 {

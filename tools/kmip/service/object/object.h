@@ -167,10 +167,10 @@ enum reason object_find_by_id(struct batch_item *call, struct bytes text, bool w
 enum reason object_find_namesake(struct batch_item *call, const struct kmip_object *object,
                                  struct kmip_object *out);
 
-/* Reads the object that the request refers to into `out`. The object is
- * named by the Unique Identifier in the request's payload, or else by the batch's ID
- * Placeholder. Returns REASON_INVALID_FIELD if the payload has another Object Type. A payload
- * with an Object Type leaves the value to managed_type_require_value. */
+/* Reads the object that the request refers to into `out`. The object is named by the Unique
+ * Identifier in the request's payload, or else by the batch's ID Placeholder. Returns
+ * REASON_INVALID_FIELD if the payload has another Object Type. If the payload has any Object Type,
+ * `wants_value` is ignored, and managed_type_require_value reads the value later. */
 enum reason object_load(struct batch_item *call, bool wants_value, struct kmip_object *out);
 
 /* Adds the attributes that are computed and not stored, such as State, to object->attributes for a

@@ -365,7 +365,8 @@ static enum reason find_requested(struct batch_item *call, bool wants_value,
 
 enum reason object_load(struct batch_item *call, bool wants_value, struct kmip_object *out)
 {
-	/* The audit trail would count the reading of a value even if the type is then refused. */
+	/* If the request has an Object Type, do not read the value yet. The audit trail would count
+	 * that read even if the type is then refused. */
 	struct ttlv type = ttlv_find(call->payload, TAG_OBJECT_TYPE);
 	enum reason reason = find_requested(call, wants_value && !type.type, out);
 	if (reason)
