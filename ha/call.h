@@ -34,9 +34,10 @@
  * generation, to a second member. */
 #define SILENCE_MS 1000
 
-/* An attempt has *stalled* when it has lasted this long beyond a few times its member's latency. A
- * node sends heartbeats until its token counts as hung, which takes many seconds, so they do not
- * show that a reply will come. The time exceeds a change's wait for a failed node's lease. */
+/* An attempt has *stalled* when it has lasted a few times its member's latency, plus this time.
+ * Heartbeats do not show that a reply will come, because a node sends them until its token counts
+ * as hung, which takes many seconds. This time is longer than a change waits for a failed node's
+ * lease. */
 #define STALL_MS 1500
 
 /* A member whose round-trip time is unknown may take this much longer to connect than the nearest

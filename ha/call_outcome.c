@@ -282,9 +282,9 @@ struct member_change call_abandon(struct call *call, struct attempt *attempt, in
 	         took_us > member->latency_us)
 		measure_attempt(&ended, now_us);
 
-	/* Another member has overtaken this one, whose token may hang. It would answer a probe, so
-	 * it rests instead of becoming suspect. A resident key's token says nothing about other
-	 * keys. */
+	/* Another member has answered while this one has stalled, so this one's token may hang. It
+	 * is rested instead of marked suspect, because it would answer a probe. A call with a
+	 * resident key is exempt, because that key's token says nothing about other keys. */
 	bool has_stalled = ended.is_working && now_us / 1000 >= attempt_stalls_at_ms(&ended);
 	if (has_stalled && call->hedges_stalls && call->is_done && !call->hint)
 		rest_member(group, member, CRATON__FAULT__FAULT_NOT_SERVING, STALL_MS,

@@ -4,7 +4,8 @@
 #include "common/status/sharing.h"
 #include "common/status/status_private.h"
 
-/* Returns an empty text if the failure of `part` stops nothing that one member's would not. */
+/* Describes what the failure of `part` would stop. The text is empty if that is no more than the
+ * failure of a single member would stop. */
 static struct path describe_loss(const struct cluster_view *view, const struct shared_part *part)
 {
 	bool stops_changes = sharing_stops_changes(view, part);
@@ -31,7 +32,8 @@ static bool awaits_report(const struct cluster_view *view)
 	return false;
 }
 
-/* Until a member that has just connected reports, the host's share of the cluster is not known. */
+/* No finding is made while a running member has not reported yet, because it may be on this host
+ * too. */
 static void judge_host(const struct judging *judging, const struct sharing *sharing,
                        const struct shared_part *part)
 {

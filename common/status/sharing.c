@@ -8,7 +8,8 @@ struct part_use {
 	member_set member;
 	bool is_second;
 
-	/* Two uses are of one part if they agree in one of `found`. */
+	/* The marks that the node has found: those of its machine and kernel, or that of its token.
+	 * Two uses concern the same host or device if they agree in either element. */
 	int64_t found[2];
 	int64_t declared;
 };
@@ -105,8 +106,8 @@ static bool is_same_part(const struct part_use *a, const struct part_use *b)
 	       (a->found[1] > 0 && a->found[1] == b->found[1]);
 }
 
-/* Moves all uses of the same part as uses->list[first] behind that one, also those that only a
- * third use connects with it. Returns the index after them. */
+/* Moves all uses of the same host or device as uses->list[first] directly behind that entry,
+ * including those that match it only through a third use. Returns the index after them. */
 static size_t gather_uses(struct part_uses *uses, size_t first)
 {
 	size_t end = first + 1;

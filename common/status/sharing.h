@@ -29,7 +29,8 @@ struct shared_part {
 };
 
 struct sharing {
-	/* A member has a host and two tokens, and each part takes two of those. */
+	/* Each member uses at most three parts (a host and two tokens), and a shared part has at
+	 * least two uses. */
 	struct shared_part parts[3 * MEMBER_SET_MAX / 2];
 	size_t count;
 

@@ -160,7 +160,8 @@ static void print_counts(FILE *out, const struct cluster_view *view)
 
 	if (view->is_standalone)
 		fprintf(out, "cluster: a standalone server, whose host's failure stops all keys\n");
-	/* The nodes' own tokens then are files that the owner did not choose. */
+	/* If there are second tokens, count those. The nodes' own tokens are then only SoftHSM
+	 * files. */
 	struct hsm_counts hsms = standalone_count_second_tokens(view);
 	if (hsms.all)
 		fprintf(out,

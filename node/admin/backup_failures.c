@@ -16,7 +16,8 @@
 
 /* ---- Reading */
 
-/* A report from a clock that was ahead must not be shown until that time has passed. */
+/* A report is current if it is of this era, and dated less than `age_max_ms` from now in either
+ * direction. Otherwise one from a clock that was far ahead would stay until that time. */
 static bool is_current(struct node *node, const Craton__BackupFailure *failure, int64_t age_max_ms)
 {
 	int64_t now_ms = clock_wall_ms();
@@ -30,7 +31,8 @@ struct failure_listing {
 	Craton__Status *status;
 };
 
-/* A lost backup stays lost when its job is given up. */
+/* The loss of the latest backup is shown at any age, because it remains even if its job no longer
+ * runs. */
 static bool needs_attention(struct node *node, const Craton__BackupFailure *failure,
                             uint64_t backup_index)
 {
@@ -99,8 +101,9 @@ static CK_RV write_record(struct context *context, const void *value, size_t siz
 	return context_fail_err(context, err, "recording the state of the backup job");
 }
 
-/* Sets failure->lost_index, and returns true if the job's record says the same as `failure`. A job
- * that was restarted no longer knows of its loss, so the record's counts too. */
+/* Sets failure->lost_index, and returns true if the job's record is recent and says the same as
+ * `failure`. A restarted job no longer knows that it has lost a backup, so a loss in the record is
+ * carried over. */
 static bool merge_with_record(const struct context *context, uint64_t backup_index,
                               Craton__BackupFailure *failure)
 {

@@ -52,9 +52,9 @@ static CK_RV check_in_token(struct context *context, const struct shown_pin *sho
 	                     shown->pin->len);
 	attempts_note_wait(node->attempts, slot->slot, NULL);
 
-	/* The token may have hung in that call, while another member has counted the same wrong
-	 * PIN. Without the token there is no login_guess_key by which to count it only once. So the
-	 * verdict is dropped, for a right PIN too, and the client learns nothing. */
+	/* The token may have hung in that call, and another member may have counted the same wrong
+	 * PIN meanwhile. Counting it only once needs login_guess_key, which needs the token. So the
+	 * result is dropped, for a right PIN too, and the client learns nothing. */
 	if (node_token_state(node) != NODE_SERVING)
 		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,
 		                    "the node's token has gone out of service during the login");

@@ -402,9 +402,10 @@ static enum proof confirm_refusal(const struct node *node, uint64_t kinds)
 	return is_confirmed ? PROOF_NOT_MADE : PROOF_PENDING;
 }
 
-/* Returns PROOF_PENDING if newer records than the thread's count this node among the members that
- * create keys of these `kinds`, and otherwise PROOF_MADE_ELSEWHERE. The former makers may already
- * leave the keys to this node, and a call fails if all members leave it to others. */
+/* The thread's last result says that other members create keys of these `kinds`. Returns
+ * PROOF_PENDING if newer records make this node one of them, and otherwise PROOF_MADE_ELSEWHERE.
+ * The others may already leave the keys to this node, and a call fails if every member leaves it to
+ * another. */
 static enum proof confirm_elsewhere(const struct node *node, uint64_t kinds)
 {
 	struct proof_view *view;

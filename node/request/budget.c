@@ -107,7 +107,8 @@ bool budget_await(struct budget_claim *claim, size_t size, deadline_ms deadline)
 		wait_until(&budget->changed, &budget->lock, deadline);
 		is_granted = check_room_locked(claim, size);
 
-		/* Other clients no longer wait behind this claim, and may have looked too early. */
+		/* Other clients no longer wait behind this claim. Wake them, because they may have
+		 * checked before that changed. */
 		if (was_within_share && claim->exceeds_share)
 			pthread_cond_broadcast(&budget->changed);
 
@@ -134,7 +135,9 @@ bool budget_extend(struct budget_claim *claim, size_t size)
 	pthread_mutex_lock(&claim->budget->lock);
 	bool is_granted = check_room_locked(claim, size);
 	if (is_granted) {
-		/* The claim may leave the part for medium claims, or fill its client's share. */
+		/* Wake the waiting claims. This one may free space by changing from medium to
+		 * large, or may fill its client's share, so that others no longer wait behind that
+		 * client. */
 		set_size_locked(claim, size);
 		pthread_cond_broadcast(&claim->budget->changed);
 	}

@@ -26,7 +26,8 @@ static bool has_offer(const Craton__Holdings *holdings, const char *serial)
 	return holdings->has_offers && holdings->n_offered_slots == 0;
 }
 
-/* Sets *out to NULL if `value` is malformed. That is no error, because all nodes see the same. */
+/* Sets *out to NULL if `value` is malformed. That is no error, because every node gets that same
+ * result. */
 static enum err unpack_holdings(const struct bytes *value, Craton__Holdings **out)
 {
 	struct unpacking unpacking;

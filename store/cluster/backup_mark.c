@@ -116,7 +116,8 @@ static bool is_administrators_setting(const Craton__Event *event)
 	const char *name = event->setting_changed->name;
 	enum cluster_setting_id id;
 
-	/* A node also records meanings by itself, and its event then has no source. */
+	/* SETTING_MEANINGS is written by `craton cluster choose`, but also by nodes on their own,
+	 * whose events have no source. */
 	if (strcmp(name, SETTING_MEANINGS) == 0)
 		return event->source != NULL;
 	return strcmp(name, SETTING_OLD_TICKETS) == 0 || cluster_setting_find(name, &id);

@@ -30,7 +30,8 @@ struct suggestions {
 	unsigned cost;
 };
 
-/* The words of other programs. By its spelling alone, `delete` would be nearest to `undelete`. */
+/* The words that other programs use for our commands. By its spelling alone, `delete` would be
+ * nearest to `undelete`. */
 static const struct {
 	const char *typed, *meant;
 } synonyms[] = {
@@ -97,7 +98,8 @@ static bool is_abbreviation(const char *typed, const char *name)
 	return length >= ABBREVIATION_LENGTH_MIN && strncasecmp(typed, name, length) == 0;
 }
 
-/* Only for a plural such as `authorities`. A plain s is one edit. */
+/* Recognises a plural such as `authorities`. A plural in s needs no rule, because it counts as one
+ * typo. */
 static bool is_plural_in_ies(const char *typed, const char *name)
 {
 	size_t length = strlen(name);

@@ -29,7 +29,7 @@ char *admission_copy_lower_level(const struct node *node, const struct enrol_req
 
 /* ---- export_approval.c */
 
-/* The name of the act in the error texts of contact_confirm_caller. */
+/* The name of the action in the error texts of contact_confirm_caller. */
 #define EXPORT_ACT "export the domain keys"
 
 /* The recipient to which this node is about to give the domain keys or the cluster secret. */

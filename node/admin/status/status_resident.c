@@ -251,8 +251,9 @@ static bool count_key(const struct resident_report *report, const struct residen
 	return add_example(report->directory, entry, group);
 }
 
-/* Returns true if the replacement is not the reason why `successor` lacks keys. Its token is out of
- * service, which is a finding of its own, or it has been given a second token and an offer. */
+/* Returns true if the replacement is not the reason why `successor` lacks keys. That is so if its
+ * token is out of service, which is a finding of its own, or if it has a second token and an offer
+ * already. */
 static bool has_other_cause(const struct holder *successor)
 {
 	const Craton__Holdings *holdings = successor->holdings;
