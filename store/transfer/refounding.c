@@ -1,6 +1,7 @@
 #include "store/transfer/refounding.h"
 #include "common/base/log/log.h"
 #include "store/cluster/backup_mark.h"
+#include "store/cluster/certificates.h"
 #include "store/cluster/cluster_setting.h"
 #include "store/object/destroyed_private.h"
 #include "store/cluster/members.h"
@@ -107,6 +108,23 @@ static enum err write_members(struct directory *directory, const struct members 
 		                           setting_name_member(SETTING_HOLDINGS, self.id).text);
 
 	return err == ERR_OK ? table_member_write(directory, &self, refounding->era) : err;
+}
+
+static enum err admit_certificate(struct directory *directory, const struct refounding *refounding)
+{
+	const Craton__CertificateInfo *entry = refounding->certificate;
+	struct key_forms forms = certificate_get_forms(entry);
+	Craton__Revocation revocation;
+
+	enum err err = certificates_judge_key(&directory->writer, entry->identity, &forms,
+	                                      &revocation);
+	if (err != ERR_OK || revocation != CRATON__REVOCATION__REVOKED_IDENTITY)
+		return err;
+
+	/* An event without an actor counts as root's. */
+	const Craton__Event event = CRATON__EVENT__INIT;
+	return certificates_record(directory, &event, entry,
+	                           &(struct request_record){ .index = refounding->era });
 }
 
 /* ------------------------------------------------------------------ the whole transaction */
@@ -237,6 +255,8 @@ static enum err write_all(struct directory *directory, const struct members *mem
 
 	if (err == ERR_OK)
 		err = write_members(directory, members, refounding, id);
+	if (err == ERR_OK && refounding->certificate)
+		err = admit_certificate(directory, refounding);
 	if (err == ERR_OK)
 		err = audit_record_era(directory, refounding);
 	if (err == ERR_OK && refounding->conversion)

@@ -66,6 +66,11 @@ struct refounding {
 	 * it gets the next unused id. */
 	const Craton__Member *self;
 
+	/* This node's certificate, or NULL. It is recorded if the cluster has revoked the node's
+	 * name, as it does when it replaces a member. Further nodes would refuse this one
+	 * otherwise. A key that was revoked itself stays revoked. */
+	const Craton__CertificateInfo *certificate;
+
 	/* An array of `other_count` former members, including removed ones, for which the directory
 	 * may have no record. They are recorded as removed, like the members that it has records
 	 * of. */

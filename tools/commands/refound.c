@@ -10,7 +10,9 @@
 #include "node/config/service_user.h"
 #include "node/last_run.h"
 #include "node/node_secrets.h"
+#include "node/tls/tls_files.h"
 #include "raft/refounding.h"
+#include "store/cluster/certificates.h"
 #include "store/cluster/members.h"
 #include <inttypes.h>
 #include <stdarg.h>
@@ -145,13 +147,58 @@ static enum err make_last_run(struct refound *refound)
 	return err;
 }
 
+/* Returns false if the node has no usable certificate, which its start reports. */
+static bool read_certificate(const struct node_config *config, struct certificate_summary *out)
+{
+	struct tls *tls = NULL;
+	bool is_read = config->certificate_file &&
+	               node_load_tls(config, &tls, &(struct complaint){ "" }) == ERR_OK &&
+	               certificate_summarise_own(tls, out);
+	tls_destroy(tls);
+	return is_read && strcmp(out->identity, path_format("node:%s", config->name).text) == 0;
+}
+
+static void warn_if_revoked(struct refound *refound, const Craton__CertificateInfo *certificate)
+{
+	struct key_forms forms = certificate_get_forms(certificate);
+	Craton__Revocation revocation;
+	if (certificates_judge(refound->directory, certificate->identity, &forms, &revocation) ==
+	            ERR_OK &&
+	    revocation != CRATON__REVOCATION__NOT_REVOKED)
+		fprintf(stderr,
+		        "cratond: warning: the cluster has revoked the certificate of node %s, so "
+		        "the node would stop when another joins. Before that, give it a "
+		        "certificate with a new key: see \"Expired certificates\" in "
+		        "certificates.md\n",
+		        refound->config->name);
+}
+
+/* A new member's certificate is usually new too. A surviving member keeps its standing. */
+static enum err refound_directory(struct refound *refound, struct refounding *refounding,
+                                  uint64_t *id)
+{
+	struct certificate_summary summary;
+	Craton__CertificateInfo certificate;
+	bool has_certificate = read_certificate(refound->config, &summary);
+	if (has_certificate)
+		certificate = certificate_summary_message(&summary);
+
+	struct refounding plan = *refounding;
+	plan.caller = refound->caller;
+	plan.certificate = has_certificate && !plan.self->id ? &certificate : NULL;
+
+	enum err err = directory_refound(refound->directory, &plan, id, &refound->complaint);
+	if (err == ERR_OK && has_certificate)
+		warn_if_revoked(refound, &certificate);
+	return err;
+}
+
 enum err refound_build(struct refound *refound, struct refounding *refounding, uint64_t term)
 {
 	const struct node_config *config = refound->config;
 	struct complaint *complaint = &refound->complaint;
 	uint64_t id = 0;
-	refounding->caller = refound->caller;
-	enum err err = directory_refound(refound->directory, refounding, &id, complaint);
+	enum err err = refound_directory(refound, refounding, &id);
 	if (err == ERR_OK)
 		err = make_log(refound, refounding, id, term);
 	directory_close(refound->directory);

@@ -1,8 +1,9 @@
 /* A directory whose cluster begins again with one member. */
 #include "store/transfer/refounding.h"
+#include "store/cluster/certificates.h"
 #include "store/cluster/members.h"
 #include "tests/check.h"
-#include "tests/unit/store/world.h"
+#include "tests/unit/store/approvers.h"
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -170,8 +171,41 @@ static void a_copy_of_the_directory_opens_and_has_the_same_rows(void)
 	world_end(&world);
 }
 
+/* Returns the standing of `founder` after it has founded a cluster that has revoked `target`. */
+static Craton__Revocation found_after_revoking(struct holder target, struct holder founder)
+{
+	struct held_certificate held;
+	Craton__Member self = member_of(0, "a", "h:1");
+	struct refounding refounding = { .self = &self,
+		                         .certificate = holder_describe(founder, &held) };
+	uint64_t id;
+
+	cluster_renew();
+	CHECK_EQUAL(cluster_set(ALICE, "approvals", "off"), OUTCOME_WAITS);
+	CHECK_EQUAL(cluster_vote(BOB, cluster_waiting), OUTCOME_DONE);
+	CHECK_EQUAL(cluster_set(ALICE, "approvals", "off"), OUTCOME_DONE);
+	CHECK_EQUAL(cluster_revoke(ALICE, target), OUTCOME_DONE);
+	CHECK_EQUAL(refound(&cluster, &refounding, &id), ERR_OK);
+	world_reopen(&cluster);
+
+	Craton__Revocation revocation;
+	struct key_forms forms = certificate_get_forms(refounding.certificate);
+	CHECK_EQUAL(certificates_judge(cluster.directory, founder.identity, &forms, &revocation),
+	            ERR_OK);
+	cluster_end();
+	return revocation;
+}
+
+static void founder_is_accepted_under_a_revoked_name_but_not_with_a_revoked_key(void)
+{
+	const struct holder name = { "node:a", 0 }, founder = { "node:a", 9 };
+	CHECK_EQUAL(found_after_revoking(name, founder), CRATON__REVOCATION__NOT_REVOKED);
+	CHECK_EQUAL(found_after_revoking(founder, founder), CRATON__REVOCATION__REVOKED_KEY);
+}
+
 TESTS("store: refounding", SAY(one_member_stays_and_the_others_are_removed_for_good),
       SAY(a_new_member_gets_an_id_that_none_had_and_may_have_a_removed_ones_name),
       SAY(a_copy_gets_an_id_of_its_own), SAY(entries_go_on_after_the_new_place),
       SAY(a_member_without_a_name_is_refused),
+      SAY(founder_is_accepted_under_a_revoked_name_but_not_with_a_revoked_key),
       SAY(a_copy_of_the_directory_opens_and_has_the_same_rows))
