@@ -46,8 +46,10 @@ enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE sess
 		if (count > 1)
 			return complain(complaint, ERR_CONFIG,
 			                "the token holds more than one key labelled \"%s\": it was "
-			                "enrolled twice; "
-			                "remove all objects labelled \"%s\" and enrol it again",
+			                "enrolled twice. If it is the last token with the domain "
+			                "keys, remove nothing before you have a copy of it, and "
+			                "then only one key of each label. Otherwise remove all "
+			                "objects labelled \"%s\" and enrol it again",
 			                label.text, domain_key_labels(level, number).text);
 
 		present += count == 1;
@@ -61,7 +63,7 @@ enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE sess
 	if (present && missing)
 		return complain(complaint, ERR_CONFIG,
 		                "the token holds only some of the domain keys: its enrolment was "
-		                "cut short; "
+		                "cut short, or keys were deleted. If another token has them all, "
 		                "remove all objects labelled \"%s\" and enrol it again",
 		                domain_key_labels(level, number).text);
 	if (present)
