@@ -6,6 +6,18 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+/* Only an administrator learns which members hold which keys, so one such token may be enough to
+ * stop a key. */
+static bool is_second_token_out(const struct doctor *doctor)
+{
+	for (size_t i = 0; i < doctor->exam_count; i++) {
+		const struct member_exam *exam = &doctor->exams[i];
+		if (exam_is_member(exam) && exam->health && exam->health->is_second_token_out)
+			return true;
+	}
+	return false;
+}
+
 static const char *describe_outcome(const struct doctor *doctor, size_t errors)
 {
 	if (!doctor->exam_count)
@@ -17,6 +29,8 @@ static const char *describe_outcome(const struct doctor *doctor, size_t errors)
 			return "may reach the wrong cluster";
 	if (doctor->lacks_majority)
 		return "can use existing keys, but cannot create, change or destroy any";
+	if (is_second_token_out(doctor))
+		return "can use the slot, but perhaps not its resident keys";
 	return errors ? "can still use the slot" : "can use the slot";
 }
 
