@@ -65,8 +65,9 @@ static const char *const standalone_remedies[FINDING_ID_COUNT] = {
 	[FINDING_DISK_UNRELIABLE] = "replace the server's disk, which all nodes share; see "
 				    "standalone.md for the loss of the server",
 	[FINDING_NOT_A_MEMBER] = REPEAT_STANDALONE,
-	[FINDING_NO_MAJORITY] = "start the missing nodes. If their state is lost, see "
-				"standalone.md for the loss of the server",
+	[FINDING_NO_MAJORITY] =
+		"start the missing nodes. If their state is lost, run `cratond recover` on a sound "
+		"node, as in \"When something dies\" in standalone.md",
 	[FINDING_INVITED] = REPEAT_STANDALONE
 	", or give the node up with `craton member remove $N`",
 	[FINDING_CERTIFICATE_EXPIRING] = STANDALONE_TIMER,
@@ -83,7 +84,8 @@ static const char *const standalone_remedies[FINDING_ID_COUNT] = {
 				     ". " REPLACE_DEAD_HSM("$N"),
 	[FINDING_LAST_TOKEN] = "bring back the other HSM. If it is dead, run " REPLACE_HSM("NODE"),
 	[FINDING_NO_REDUNDANCY] = "start the missing node before you stop another",
-	[FINDING_FEW_VOTERS] = "run `cratond standalone`, which adds a missing witness",
+	[FINDING_FEW_VOTERS] = "run `cratond standalone`, which adds a missing witness. If only "
+			       "one HSM is left, first run `craton member remove w`",
 	[FINDING_SHARED_TOKEN] =
 		"give one node another HSM with " REPLACE_HSM("NODE") ". " DECLARE_DEVICE,
 	[FINDING_DECLARED_DEVICE] = "give one node another HSM with " REPLACE_HSM("NODE"),

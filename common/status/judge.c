@@ -57,7 +57,7 @@ static void judge_service(const struct judging *judging)
 		judge_report(judging, FINDING_NO_REDUNDANCY, CLUSTER,
 		             DETAILS(NUMBER(view->voters_working), NUMBER(view->voters),
 		                     NUMBER(needed)));
-	else if (!standalone_has_one_token(view))
+	else if (view->voters > 1 || !standalone_has_one_token(view))
 		judge_report(judging, FINDING_FEW_VOTERS, CLUSTER,
 		             DETAILS(view->voters == 1 ? "one voter" : "two voters"));
 }

@@ -271,11 +271,10 @@ static enum err read_so_pin(struct standalone *server, struct standalone_node *n
 
 	if (!setup->so_pin->held && !setup->so_pin->file && !setup_has_terminal() &&
 	    !getenv(SO_PIN_VARIABLE))
-		return complain(
-			&server->complaint, ERR_CONFIG,
-			"the SO PIN of token %s is needed, because it hands over the domain "
-			"keys; give --from-so-pin-file FILE",
-			standalone_name_hsm(server, node).text);
+		return complain(&server->complaint, ERR_CONFIG,
+		                "the SO PIN of token %s is needed, because that token's node "
+		                "admits the new member; give --from-so-pin-file FILE",
+		                standalone_name_hsm(server, node).text);
 
 	if (!setup->so_pin->held && setup_check_so_pin(setup) != ERR_OK)
 		return refuse_so_pin(server, node);
@@ -290,7 +289,7 @@ enum err standalone_find_sponsor(struct standalone *server, const struct standal
 	struct standalone_node *node = choose_sponsor(server, excluded);
 	if (!node) {
 		complain(&server->complaint, ERR_CLOSED,
-		         "no node with a working token can hand over the domain keys; see "
+		         "no node has both a working token and contact with a majority; see "
 		         "`craton status`");
 		return ERR_CLOSED;
 	}
