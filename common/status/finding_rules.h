@@ -414,7 +414,7 @@ RULE(FINDING_FOLLOWER_FAILING, "backup_failing", WARNING, TRAIT_CLAUSE,
 	"remove the cause on that host; the follower retries by itself. Until then, " SAVE_BACKUP)
 RULE(FINDING_NIGHTLY_FAILING, "backup_failing", WARNING, TRAIT_CLAUSE,
 	"the nightly backup ($1 on $2) has failed, and reports \"$3\"",
-	"remove the cause on that host, and run `systemctl start craton-backup` there")
+	"remove the cause on that host, and run `systemctl restart craton-backup` there")
 RULE(FINDING_SPARE_MISSING, "spare_missing", NOTE, TRAIT_NOT_DEV,
 	"has no spare token: if the tokens of all nodes are lost, so is every key, backups "
 	"included",

@@ -101,19 +101,27 @@ static CK_RV write_record(struct context *context, const void *value, size_t siz
 	return context_fail_err(context, err, "recording the state of the backup job");
 }
 
-/* Sets failure->lost_index, and returns true if the job's record is recent and says the same as
- * `failure`. A restarted job no longer knows that it has lost a backup, so a loss in the record is
- * carried over. */
+/* Returns true if the job may have lost the cluster's latest backup, at `backup_index`. A backup
+ * that was saved elsewhere after the job began to fail is not in doubt, unless the job's folder has
+ * lost more since. `last` is the job's earlier record, or NULL. */
+static bool may_have_lost(const Craton__BackupFailure *failure, const Craton__BackupFailure *last,
+                          uint64_t backup_index)
+{
+	if (failure->kept_index >= backup_index)
+		return false;
+	return !last || last->lost_index == backup_index || failure->kept_index < last->kept_index;
+}
+
+/* Sets failure->lost_index, and returns true if the job's record says the same as `failure`. */
 static bool merge_with_record(const struct context *context, uint64_t backup_index,
                               Craton__BackupFailure *failure)
 {
 	Craton__BackupFailure *last = read_record(context);
-	if (context->request->backup_end->index == backup_index ||
-	    (last && last->lost_index == backup_index))
-		failure->lost_index = backup_index;
+	failure->lost_index = may_have_lost(failure, last, backup_index) ? backup_index : 0;
 
 	bool is_same = last && is_current(context->node, last, RENEWAL_MS) &&
 	               strcmp(last->cause, failure->cause) == 0 &&
+	               last->kept_index == failure->kept_index &&
 	               last->lost_index == failure->lost_index;
 	craton__backup_failure__free_unpacked(last, NULL);
 	return is_same;
@@ -150,6 +158,7 @@ CK_RV backup_failures_record(struct context *context)
 	failure.cause = cause;
 	failure.reported_ms = clock_wall_ms();
 	failure.era = directory_era(context->node->directory);
+	failure.kept_index = request->era == failure.era ? request->index : 0;
 	if (merge_with_record(context, mark.backup_index, &failure))
 		return CKR_OK;
 

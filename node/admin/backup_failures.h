@@ -2,6 +2,10 @@
  * `craton backup follow`, or its `craton backup save`. Its host is not part of that identity,
  * because nodes may see different addresses of one host.
  *
+ * A failing job also reports the latest sound backup in its folder. The cluster does not know where
+ * its own latest backup was saved. So if the job's is older, the job may have lost that one, and
+ * only the job's counts until there is a new one.
+ *
  * The records are in the directory, so that every node's status page and metrics have them. They
  * leave no audit record, and do not count as changes that need a backup. Below
  * BACKUP_FAILURE_LEVEL nothing is recorded. */
@@ -10,7 +14,7 @@
 
 /* The time after its last report for which a failure is shown, in milliseconds. A job that still
  * fails reports at least each night, so this only ends the finding of a job that was given up.
- * A job that has lost the cluster's latest backup is shown until there is a later one. */
+ * A job that may have lost the cluster's latest backup is shown until there is a later one. */
 #define BACKUP_FAILURE_SHOWN_MS (INT64_C(48) * 60 * 60 * 1000)
 
 /* The size of a recorded cause in bytes, with its terminator. A longer one is cut. */

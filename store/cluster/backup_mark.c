@@ -188,7 +188,8 @@ enum err backup_mark_note_event(struct directory *directory, const Craton__Event
 	return is_change(directory, event) ? note_change(directory) : ERR_OK;
 }
 
-enum err backup_mark_collect_loss(const char *name, const struct bytes *value, uint64_t *lost_index)
+enum err backup_loss_add_setting(struct backup_loss *loss, const char *name,
+                                 const struct bytes *value)
 {
 	if (!setting_is_of_type(name, SETTING_BACKUP_FAILURE) || !value->size)
 		return ERR_OK;
@@ -198,29 +199,37 @@ enum err backup_mark_collect_loss(const char *name, const struct bytes *value, u
 	if (!failure)
 		return ERR_NO_MEMORY;
 
-	if (failure->lost_index > *lost_index)
-		*lost_index = failure->lost_index;
+	/* Two jobs may share a folder, and the one that has found less may have looked later. */
+	if (failure->lost_index > loss->lost_index ||
+	    (failure->lost_index == loss->lost_index && failure->kept_index < loss->kept_index))
+		*loss = (struct backup_loss){ failure->lost_index, failure->kept_index };
+
 	craton__backup_failure__free_unpacked(failure, NULL);
 	return ERR_OK;
 }
 
-static enum err visit_failure(void *lost_index, const char *name, const struct bytes *value)
+uint64_t backup_loss_get_kept_index(const struct backup_loss *loss, uint64_t backup_index)
 {
-	return backup_mark_collect_loss(name, value, lost_index);
+	return loss->lost_index == backup_index ? loss->kept_index : backup_index;
+}
+
+static enum err visit_failure(void *loss, const char *name, const struct bytes *value)
+{
+	return backup_loss_add_setting(loss, name, value);
 }
 
 enum err directory_backup_mark(struct directory *directory, struct backup_mark *out)
 {
 	struct database *reader = NULL;
-	uint64_t lost_index = 0;
+	struct backup_loss loss = { 0, 0 };
 
 	enum err err = readers_borrow(directory->readers, &reader);
 	if (err == ERR_OK)
-		err = settings_visit(reader, SETTING_BACKUP_FAILURE, visit_failure, &lost_index);
-	if (err == ERR_OK)
 		err = read_mark(reader, out);
 	if (err == ERR_OK)
-		out->is_lost = lost_index && lost_index == out->backup_index;
+		err = settings_visit(reader, SETTING_BACKUP_FAILURE, visit_failure, &loss);
+	if (err == ERR_OK)
+		out->kept_index = backup_loss_get_kept_index(&loss, out->backup_index);
 
 	readers_return(directory->readers, reader);
 	return err;

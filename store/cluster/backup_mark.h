@@ -34,20 +34,28 @@ struct backup_mark {
 	 * all changes. */
 	int64_t unsaved_ms;
 
-	/* True if the job that saved the latest backup has reported it damaged or gone. This is not
-	 * stored in the mark, but follows from the jobs' records (SETTING_BACKUP_FAILURE). */
-	bool is_lost;
+	/* The log index of the latest backup that is believed to exist. It is below `backup_index`
+	 * if a backup job may have lost that one (node/admin/backup_failures.h). It is not stored,
+	 * but follows from the jobs' records. */
+	uint64_t kept_index;
 };
 
 /* Reads the backup mark into `out`. The mark tells how far the latest backup goes in the log, and
  * whether changes came after it. Any thread may call this. */
 enum err directory_backup_mark(struct directory *directory, struct backup_mark *out);
 
-/* If the setting `name` is a backup job's record of a failure, raises *lost_index to the log index
- * of the backup that the job has lost. Other settings are ignored. Returns ERR_NO_MEMORY if the
- * record cannot be unpacked. */
-enum err backup_mark_collect_loss(const char *name, const struct bytes *value,
-                                  uint64_t *lost_index);
+/* The latest loss that backup jobs have reported, as in BackupFailure. It begins as all zero. */
+struct backup_loss {
+	uint64_t lost_index, kept_index;
+};
+
+/* Adds the setting `name` to `loss` if it is a backup job's record, and ignores any other. Returns
+ * ERR_NO_MEMORY if the record cannot be unpacked. */
+enum err backup_loss_add_setting(struct backup_loss *loss, const char *name,
+                                 const struct bytes *value);
+
+/* Returns backup_mark.kept_index for a cluster whose latest backup has `backup_index`. */
+uint64_t backup_loss_get_kept_index(const struct backup_loss *loss, uint64_t backup_index);
 
 /* ---- Updating the mark. Only the Raft thread calls these functions, inside the transaction that
  * applies log entries. Below BACKUP_MARK_LEVEL they write nothing. */

@@ -1,6 +1,5 @@
 #include "store/cluster/domain_history.h"
 #include "common/base/state/state_next.h"
-#include "store/cluster/backup_mark.h"
 #include "store/parts.h"
 #include <string.h>
 
@@ -20,7 +19,7 @@ enum err domain_history_add_setting(struct domain_history *history, const char *
 		history->backup_index = cursor_u64(&mark);
 	}
 
-	enum err err = backup_mark_collect_loss(name, value, &history->lost_index);
+	enum err err = backup_loss_add_setting(&history->backup_loss, name, value);
 	return err == ERR_OK ? former_domains_add_setting(&history->formers, name, value) : err;
 }
 

@@ -1,5 +1,6 @@
 /* The present and former domains of a cluster, as a state folder or a backup names them. */
 #pragma once
+#include "store/cluster/backup_mark.h"
 #include "store/cluster/former_domains.h"
 
 /* An empty history is all zero. The caller frees `formers` with former_domains_finish, also after
@@ -11,9 +12,7 @@ struct domain_history {
 
 	/* The log index of the latest backup that the cluster has recorded, or 0. */
 	uint64_t backup_index;
-
-	/* The log index of the latest backup that a backup job has reported lost, or 0. */
-	uint64_t lost_index;
+	struct backup_loss backup_loss;
 };
 
 /* Adds one setting to `history`, and ignores those that are not part of it. Returns ERR_MALFORMED

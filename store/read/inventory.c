@@ -33,7 +33,8 @@ struct inventory_query {
 	size_t slot_count;
 	struct database *reader;
 	uint64_t backup_index; /* the log index of the latest backup, or 0 */
-	bool has_no_backup, is_backup_lost;
+	uint64_t kept_index;   /* the same, or lower if that backup may be lost */
+	bool has_no_backup;
 	struct schedule_memo memo;
 	size_t count_max, size, work;
 	Craton__InventoryPage *page;
@@ -175,16 +176,17 @@ static enum err mark_if_alone(const struct inventory_query *inventory,
  * and `version` are the log indexes of the object's creation and of its last change. An
  * `added_index` of 0 means that the object is older than every recorded backup. An undelete counts
  * as a change, and not as a creation. The backup has such an object at least as a destroyed one,
- * which can be undeleted for a whole grace period after a restore. If the latest backup is lost,
- * the cluster cannot tell which of its objects an earlier backup has. */
+ * which can be undeleted for a whole grace period after a restore. If the latest backup may be
+ * lost, the comparison is with the latest one that is kept. */
 static Craton__InBackup compare_with_backup(const struct inventory_query *inventory,
                                             const struct slot_record *slot, uint64_t added_index,
                                             uint64_t version)
 {
-	uint64_t index = inventory->backup_index;
-	if (inventory->has_no_backup || added_index > index)
+	if (inventory->has_no_backup || added_index > inventory->backup_index)
 		return CRATON__IN_BACKUP__IN_BACKUP_LACKS;
-	if (!index || inventory->is_backup_lost)
+
+	uint64_t index = inventory->kept_index;
+	if (!index || added_index > index)
 		return CRATON__IN_BACKUP__IN_BACKUP_UNKNOWN;
 	return version > index || slot->undeleted_index > index ? CRATON__IN_BACKUP__IN_BACKUP_OLDER
 	                                                        : CRATON__IN_BACKUP__IN_BACKUP_HAS;
@@ -317,7 +319,7 @@ static enum err list_objects(struct inventory_query *inventory, struct directory
 	struct backup_mark mark = { .backup_index = 0 };
 	enum err err = directory_backup_mark(directory, &mark);
 	inventory->backup_index = mark.backup_index;
-	inventory->is_backup_lost = mark.is_lost;
+	inventory->kept_index = mark.kept_index;
 	inventory->has_no_backup = directory_level(directory) >= BACKUP_LEVEL &&
 	                           directory_find_setting(directory, SETTING_BACKUP) ==
 	                                   ERR_NOT_FOUND;

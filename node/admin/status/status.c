@@ -189,6 +189,7 @@ static bool add_backup_mark(struct node *node, Craton__Status *body)
 
 	body->change_index = mark.change_index;
 	body->backup_index = mark.backup_index;
+	body->is_backup_lost = mark.kept_index < mark.backup_index;
 	body->unsaved_since_ms = mark.unsaved_ms;
 	return true;
 }

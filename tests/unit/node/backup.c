@@ -6,7 +6,6 @@
 #include "node/request/ticket.h"
 #include "node/usage/usage.h"
 #include "store/audit.h"
-#include "store/cluster/backup_mark.h"
 #include "store/setting_types.h"
 #include "tests/unit/node/asks.h"
 #include <fcntl.h>
@@ -545,7 +544,7 @@ static void backup_of_a_former_domain_is_not_recorded(void)
 
 /* ---- failures of backup jobs */
 
-static void report_loss(char *cause, uint64_t lost_index)
+static void report_kept(char *cause, uint64_t index, uint64_t era)
 {
 	struct id id = id_random();
 	Craton__Fault fault;
@@ -553,14 +552,15 @@ static void report_loss(char *cause, uint64_t lost_index)
 	body.id = data_of(&id);
 	body.is_follower = is_follower;
 	body.failure = cause;
-	body.index = lost_index;
+	body.index = index;
+	body.era = era;
 	REQUEST(BACKUP_END, backup_end, body);
 	CHECK_EQUAL(talk_rv(&talk, &request, &fault), CKR_OK);
 }
 
 static void report_failure(char *cause)
 {
-	report_loss(cause, 0);
+	report_kept(cause, 0, 0);
 }
 
 /* The status is valid until the next call. */
@@ -608,32 +608,39 @@ static void cause_of_a_failure_is_escaped_and_cut(void)
 	CU_ASSERT_PTR_NULL(strpbrk(status->backup_failures[0]->cause, "\033\n"));
 }
 
-static bool is_latest_lost(void)
+/* Returns whether the cluster's latest backup is in doubt after the follower's report. */
+static bool is_lost_with(uint64_t kept_index, uint64_t era)
 {
-	struct backup_mark mark;
-	CU_ASSERT_EQUAL_FATAL(directory_backup_mark(house.node->directory, &mark), ERR_OK);
-	return mark.is_lost;
+	is_follower = true;
+	report_kept((char[]){ "full" }, kept_index, era);
+	return read_failures()->is_backup_lost;
 }
 
-static void loss_of_the_latest_backup_is_kept_until_any_job_saves(void)
+static void latest_backup_is_in_doubt_if_a_failing_job_lacks_it(void)
 {
 	begin_without_backups();
 	become_follower("backup:one", "192.0.2.1:4000");
 	save_backup();
 	uint64_t index = read_failures()->backup_index;
 
-	report_loss((char[]){ "full" }, index - 1);
-	CU_ASSERT_FALSE(is_latest_lost());
-	report_loss((char[]){ "full" }, index);
-	CU_ASSERT_TRUE(is_latest_lost());
-	report_failure((char[]){ "no folder" });
-	CU_ASSERT_TRUE(is_latest_lost());
+	CU_ASSERT_TRUE(is_lost_with(index - 1, 0));
+	CU_ASSERT_TRUE(is_lost_with(index - 1, 0));
+	CU_ASSERT_FALSE(is_lost_with(index, 0));
+	CU_ASSERT_TRUE(is_lost_with(index, 1));
+}
+
+static void backup_beside_a_failing_job_counts_until_its_folder_loses_more(void)
+{
+	begin_without_backups();
+	become_follower("backup:one", "192.0.2.1:4000");
+	save_backup();
+	uint64_t index = read_failures()->backup_index;
+	CU_ASSERT_TRUE(is_lost_with(index - 1, 0));
 
 	is_follower = false;
 	save_backup();
-	is_follower = true;
-	report_loss((char[]){ "full" }, index);
-	CU_ASSERT_FALSE(is_latest_lost());
+	CU_ASSERT_FALSE(is_lost_with(index - 1, 0));
+	CU_ASSERT_TRUE(is_lost_with(0, 0));
 }
 
 static size_t count_shown(uint64_t era, int64_t age_ms, uint64_t lost_index)
@@ -698,7 +705,8 @@ TESTS_WITH("node backup", NULL, tear_down, SAY(a_fetched_backup_is_forgotten_and
            SAY(backup_of_a_follower_is_not_confirmed_without_a_majority),
            SAY(backup_of_a_killed_follower_expires_soon), SAY(a_node_that_stops_ends_its_backups),
            SAY(failure_is_shown_until_the_same_job_saves),
-           SAY(loss_of_the_latest_backup_is_kept_until_any_job_saves),
+           SAY(latest_backup_is_in_doubt_if_a_failing_job_lacks_it),
+           SAY(backup_beside_a_failing_job_counts_until_its_folder_loses_more),
            SAY(abandoned_job_is_shown_while_its_lost_backup_is_the_latest),
            SAY(cause_of_a_failure_is_escaped_and_cut),
            SAY(failure_of_another_era_or_of_an_abandoned_job_is_not_shown),

@@ -328,13 +328,14 @@ static void backup_without_an_index_leaves_earlier_objects_unknown(void)
 	world_end(&world);
 }
 
-static void record_loss(const char *name, uint64_t index)
+static void record_loss(const char *name, uint64_t lost_index, uint64_t kept_index)
 {
 	uint8_t packed[32];
 	char text[SETTING_NAME_MAX];
 	Craton__BackupFailure failure = CRATON__BACKUP_FAILURE__INIT;
 	Craton__SettingChanged change = CRATON__SETTING_CHANGED__INIT;
-	failure.lost_index = index;
+	failure.lost_index = lost_index;
+	failure.kept_index = kept_index;
 	snprintf(text, sizeof text, SETTING_BACKUP_FAILURE "%s", name);
 	change.name = text;
 	change.value = (ProtobufCBinaryData){ craton__backup_failure__pack(&failure, packed),
@@ -349,21 +350,27 @@ static void lost_backup_vouches_for_no_object_until_there_is_a_later_one(void)
 	create_key(1);
 	uint64_t earlier = world.index;
 	record_backup(earlier);
-	record_backup(world.index);
 	create_key(2);
-	record_loss("2", earlier);
+	change_key(1);
+	record_backup(world.index);
+	create_key(3);
+	record_loss("2", earlier, 0);
 	CHECK_EQUAL(find_state(1), HAS);
 
-	record_loss("1", read_mark().backup_index);
+	record_loss("1", read_mark().backup_index, earlier);
+	CHECK_EQUAL(find_state(1), OLDER);
+	CHECK_EQUAL(find_state(2), UNKNOWN);
+	CHECK_EQUAL(find_state(3), LACKS);
+
+	record_loss("2", read_mark().backup_index, 0);
 	CHECK_EQUAL(find_state(1), UNKNOWN);
-	CHECK_EQUAL(find_state(2), LACKS);
 	refound_cluster(false);
 	CHECK_EQUAL(find_state(1), UNKNOWN);
 
 	record_backup(world.index);
 	CHECK_EQUAL(find_state(1), HAS);
 
-	record_loss("1", read_mark().backup_index);
+	record_loss("1", read_mark().backup_index, 0);
 	refound_cluster(true);
 	CHECK_EQUAL(find_state(1), HAS);
 	world_end(&world);

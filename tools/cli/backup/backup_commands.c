@@ -227,7 +227,12 @@ static void report_to_cluster(const struct options *options, bool is_follower,
 	                                      &(struct complaint){ "" }) != ERR_OK)
 		return;
 
-	backup_report_failure(&admin, is_follower, 0, cause);
+	struct backup_members members;
+	if (backup_members_find(&admin, &members, &(struct complaint){ "" }) == ERR_OK) {
+		struct backup_entry kept = backup_folder_find_sound(
+			is_follower ? options->operand : options->folder, &members.cluster);
+		backup_report_failure(&admin, is_follower, &kept, cause);
+	}
 	admin_close(&admin);
 }
 

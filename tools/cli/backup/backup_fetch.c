@@ -348,7 +348,7 @@ enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *
 
 /* The report is sent as a BackupEnd request, because an older node would audit a request that it
  * does not know. */
-void backup_report_failure(struct admin *admin, bool is_follower, uint64_t lost_index,
+void backup_report_failure(struct admin *admin, bool is_follower, const struct backup_entry *kept,
                            const struct complaint *cause)
 {
 	Craton__BackupEnd body = CRATON__BACKUP_END__INIT;
@@ -356,7 +356,8 @@ void backup_report_failure(struct admin *admin, bool is_follower, uint64_t lost_
 	struct complaint copy = *cause;
 	body.id = (ProtobufCBinaryData){ ID_SIZE, id.bytes };
 	body.is_follower = is_follower;
-	body.index = lost_index;
+	body.index = kept->index;
+	body.era = kept->era;
 	body.failure = copy.text;
 	admin_mutate(admin, REQUEST_FOR(backup_end, &body), NULL, &(struct complaint){ "" });
 }

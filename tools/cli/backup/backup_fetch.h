@@ -7,6 +7,7 @@
 #include "tools/cli/command.h"
 #include "tools/cli/backup/backup_contents.h"
 #include "tools/cli/backup/backup_file.h"
+#include "tools/cli/backup/backup_plan.h"
 
 /*
  * The members to ask for a backup, in order of preference. Members that are in contact with a
@@ -92,10 +93,10 @@ enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *
 
 /*
  * Tells the cluster why a backup job has no current backup. `craton status` shows that until the
- * same job saves one. `lost_index` is the log index of the job's latest backup if that is damaged
- * or gone, and otherwise 0. Each member is tried once, and a failure is ignored.
+ * same job saves one. `kept` is the result of backup_folder_find_sound for the job's folder. Each
+ * member is tried once, and a failure is ignored.
  */
-void backup_report_failure(struct admin *admin, bool is_follower, uint64_t lost_index,
+void backup_report_failure(struct admin *admin, bool is_follower, const struct backup_entry *kept,
                            const struct complaint *cause);
 
 /*

@@ -230,6 +230,33 @@ enum err backup_folder_rotate(const char *folder, const struct id *cluster, cons
 	return err;
 }
 
+static int compare_latest_first(const void *left, const void *right)
+{
+	const struct backup_entry *a = left, *b = right;
+	if (a->era != b->era)
+		return a->era < b->era ? 1 : -1;
+	return (a->index < b->index) - (a->index > b->index);
+}
+
+struct backup_entry backup_folder_find_sound(const char *folder, const struct id *cluster)
+{
+	struct entries entries = { NULL, 0 };
+	struct backup_entry found = { .is_sound = false };
+	struct complaint ignored = { "" };
+
+	gather(folder, cluster, SUFFIX, "", &entries, &ignored);
+	gather(folder, cluster, SUFFIX_FOLLOWED, "", &entries, &ignored);
+	if (entries.count)
+		qsort(entries.list, entries.count, sizeof *entries.list, compare_latest_first);
+
+	for (size_t i = 0; !found.is_sound && i < entries.count; i++)
+		if (check_entry(folder, &entries.list[i], &ignored) == ERR_OK)
+			found = entries.list[i];
+
+	free(entries.list);
+	return found;
+}
+
 /* ------------------------------------------------------------------ a follower's backups */
 
 /* A file system without locks is accepted. */

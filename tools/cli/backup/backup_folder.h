@@ -32,6 +32,12 @@ enum err backup_folder_next(const char *folder, const struct id *cluster, int64_
 enum err backup_folder_rotate(const char *folder, const struct id *cluster, const char *saved,
                               uint64_t keep, unsigned *removed, struct complaint *complaint);
 
+/*
+ * Returns the latest backup of `cluster` in `folder` that can be read whole, whichever command has
+ * saved it. The result is all zero if there is none, or if the folder cannot be read.
+ */
+struct backup_entry backup_folder_find_sound(const char *folder, const struct id *cluster);
+
 /* The following functions serve `craton backup follow`. */
 
 /*

@@ -19,6 +19,8 @@
 /* The time between two reports of a failure. A report is repeated because it may get lost, and
  * because a restore ends the finding. */
 #define REPORT_MS 5000
+/* The pause after a search for a sound backup, as a multiple of the search's duration. */
+#define SEARCH_REST_FACTOR 9
 /* A failure is reported after this many failed attempts in a row. Fewer may come from a
  * failover. */
 #define FAILURES_MAX 3
@@ -36,6 +38,9 @@ struct follower {
 	unsigned failures;        /* attempts in a row */
 	struct complaint failure; /* the reason why there is no current backup, or empty */
 	deadline_ms report_due;
+	/* for the report of a failure: the folder's latest sound backup, and when to look again */
+	struct backup_entry kept;
+	deadline_ms search_due;
 	struct reminder reminder;
 	/* a log gets only the first backup after the start or an error; a terminal gets all */
 	bool is_quiet;
@@ -58,8 +63,14 @@ static void tell_cluster(struct follower *follower)
 	if (!*follower->failure.text || !deadline_passed(follower->report_due))
 		return;
 
-	uint64_t lost_index = follower->watch.is_lost ? follower->watch.index : 0;
-	backup_report_failure(&follower->admin, true, lost_index, &follower->failure);
+	if (deadline_passed(follower->search_due)) {
+		int64_t begun_ms = clock_ms();
+		follower->kept = backup_folder_find_sound(follower->folder,
+		                                          &follower->members.cluster);
+		follower->search_due = deadline_in(SEARCH_REST_FACTOR * (clock_ms() - begun_ms));
+	}
+
+	backup_report_failure(&follower->admin, true, &follower->kept, &follower->failure);
 	follower->report_due = deadline_in(REPORT_MS);
 }
 
@@ -75,6 +86,7 @@ static void note_attempt(struct follower *follower, enum err err, const struct c
 {
 	if (err == ERR_OK) {
 		follower->failures = 0;
+		follower->search_due = 0;
 		*follower->failure.text = '\0';
 		return;
 	}
@@ -204,6 +216,11 @@ static enum err act_on_status(struct follower *follower, const Craton__Status *s
 
 	check_latest_backup(follower);
 	tell_cluster(follower);
+
+	/* A follower that works makes up for the backup that another job has lost. */
+	if (status->is_backup_lost && !*follower->failure.text)
+		follower->plan.due = 0;
+
 	return backup_plan_is_due(&follower->plan, status->era, status->change_index, clock_ms())
 	               ? attempt_backup(follower, complaint)
 	               : ERR_OK;

@@ -111,7 +111,8 @@ void checkup_check_follower(struct checkup *checkup)
 			"on this host's disk",
 			(long long)(lag_ms / 1000));
 
-	CHECKUP_PASS(checkup, "the follower last reported %s ago", age.text);
+	CHECKUP_PASS(checkup, "a follower has saved, and its latest audit record is %s old",
+	             age.text);
 }
 
 void checkup_check_spare(struct checkup *checkup)

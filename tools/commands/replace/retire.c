@@ -285,17 +285,14 @@ static enum err check_dispensable(struct retire_task *task)
 		return try_backup(task);
 
 	const struct former_domains *formers = &task->history.formers;
-	if (task->history.backup_index < formers->list[formers->count - 1].next_era)
+	uint64_t kept_index = backup_loss_get_kept_index(&task->history.backup_loss,
+	                                                 task->history.backup_index);
+	if (kept_index < formers->list[formers->count - 1].next_era)
 		return complain(&task->complaint, ERR_REFUSED,
 		                "node %s has no record of a backup under the new domain keys, so "
 		                "its token would open no backup at all. Run `craton backup save "
 		                "FILE` first, or add --force",
 		                task->config->name);
-	if (task->history.lost_index == task->history.backup_index)
-		return complain(&task->complaint, ERR_REFUSED,
-		                "the backup follower has lost the latest backup, and there may be "
-		                "no other under the new domain keys. Run `craton backup save FILE` "
-		                "first, or add --force");
 	return ERR_OK;
 }
 
