@@ -123,8 +123,21 @@ static enum err admit_certificate(struct directory *directory, const struct refo
 
 	/* An event without an actor counts as root's. */
 	const Craton__Event event = CRATON__EVENT__INIT;
-	return certificates_record(directory, &event, entry,
-	                           &(struct request_record){ .index = refounding->era });
+	struct request_record result = { .index = refounding->era };
+	err = certificates_record(directory, &event, entry, &result);
+	if (err != ERR_OK || result.outcome != OUTCOME_DONE)
+		return err;
+
+	char action[] = "certificate.record";
+	struct audit_detail detail;
+	audit_detail_begin(&detail);
+	audit_detail_add_hex(&detail, "key=", entry->key.data, entry->key.len);
+
+	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
+	record.action = action;
+	record.label = entry->identity;
+	record.detail = detail.text;
+	return audit_append_for_caller(directory, refounding, &record);
 }
 
 /* ------------------------------------------------------------------ the whole transaction */
@@ -255,10 +268,10 @@ static enum err write_all(struct directory *directory, const struct members *mem
 
 	if (err == ERR_OK)
 		err = write_members(directory, members, refounding, id);
-	if (err == ERR_OK && refounding->certificate)
-		err = admit_certificate(directory, refounding);
 	if (err == ERR_OK)
 		err = audit_record_era(directory, refounding);
+	if (err == ERR_OK && refounding->certificate)
+		err = admit_certificate(directory, refounding);
 	if (err == ERR_OK && refounding->conversion)
 		err = conversion_write_all(directory, refounding, reason);
 	return err == ERR_OK ? directory_flush(directory, refounding->era) : err;

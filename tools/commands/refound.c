@@ -166,14 +166,15 @@ static void warn_if_revoked(struct refound *refound, const Craton__CertificateIn
 	            ERR_OK &&
 	    revocation != CRATON__REVOCATION__NOT_REVOKED)
 		fprintf(stderr,
-		        "cratond: warning: the cluster has revoked the certificate of node %s, so "
-		        "the node would stop when another joins. Before that, give it a "
-		        "certificate with a new key: see \"Expired certificates\" in "
-		        "certificates.md\n",
+		        "cratond: warning: the cluster has revoked the certificate of node %s. "
+		        "Give the node one with a new key (see \"Expired certificates\" in "
+		        "certificates.md), start it, and run `craton certificate record FILE` "
+		        "before another node joins\n",
 		        refound->config->name);
 }
 
-/* A new member's certificate is usually new too. A surviving member keeps its standing. */
+/* If this node gets a new member id, as in a restore, its certificate is accepted even under a
+ * revoked name. If it keeps its id, a revocation stays in force. */
 static enum err refound_directory(struct refound *refound, struct refounding *refounding,
                                   uint64_t *id)
 {
