@@ -76,12 +76,6 @@ static enum err check_without_token(struct standalone *server, const struct stan
 	if (health == HEALTH_BROKEN)
 		return ERR_OK;
 
-	if (health == HEALTH_UNKNOWN && !server->options->is_force)
-		return complain(&server->complaint, ERR_CONFIG,
-		                "node %s runs, but does not answer or has no contact with a "
-		                "majority, and nothing was changed; see `craton status`. To set it "
-		                "up again all the same, add --force",
-		                node->setup.name);
 	if (health == HEALTH_SOUND && !node->setup.is_witness &&
 	    !standalone_is_working(server, node))
 		return complain(&server->complaint, ERR_CONFIG,
@@ -143,6 +137,13 @@ enum err standalone_check_replacement(struct standalone *server)
 
 	enum node_health health = node->is_lost ? HEALTH_BROKEN
 	                                        : standalone_await_health(server, node);
+	if (health == HEALTH_UNKNOWN && !server->options->is_force)
+		return complain(&server->complaint, ERR_CONFIG,
+		                "node %s runs, but does not answer or has no contact with a "
+		                "majority, and nothing was changed; see `craton status`. To go on "
+		                "all the same, add --force",
+		                node->setup.name);
+
 	server->needs_new_state = health == HEALTH_BROKEN && !node->is_lost;
 	if (!server->token_count)
 		return check_without_token(server, node, health);
