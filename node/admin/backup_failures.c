@@ -101,15 +101,18 @@ static CK_RV write_record(struct context *context, const void *value, size_t siz
 	return context_fail_err(context, err, "recording the state of the backup job");
 }
 
-/* Returns true if the job may have lost the cluster's latest backup, at `backup_index`. A backup
- * that was saved elsewhere after the job began to fail is not in doubt, unless the job's folder has
- * lost more since. `last` is the job's earlier record, or NULL. */
-static bool may_have_lost(const Craton__BackupFailure *failure, const Craton__BackupFailure *last,
-                          uint64_t backup_index)
+/* Returns true if the job may have lost the cluster's latest backup, at `backup_index`. `last` is
+ * the job's earlier record, or NULL. A backup that was saved while the job kept failing is not in
+ * doubt, unless the job's folder has lost more since. After a pause in the reports, the folder may
+ * have been back, and have received that backup. */
+static bool may_have_lost(struct node *node, const Craton__BackupFailure *failure,
+                          const Craton__BackupFailure *last, uint64_t backup_index)
 {
 	if (failure->kept_index >= backup_index)
 		return false;
-	return !last || last->lost_index == backup_index || failure->kept_index < last->kept_index;
+	if (!last || !is_current(node, last, 2 * RENEWAL_MS))
+		return true;
+	return last->lost_index == backup_index || failure->kept_index < last->kept_index;
 }
 
 /* Sets failure->lost_index, and returns true if the job's record says the same as `failure`. */
@@ -117,7 +120,9 @@ static bool merge_with_record(const struct context *context, uint64_t backup_ind
                               Craton__BackupFailure *failure)
 {
 	Craton__BackupFailure *last = read_record(context);
-	failure->lost_index = may_have_lost(failure, last, backup_index) ? backup_index : 0;
+	failure->lost_index = may_have_lost(context->node, failure, last, backup_index)
+	                              ? backup_index
+	                              : 0;
 
 	bool is_same = last && is_current(context->node, last, RENEWAL_MS) &&
 	               strcmp(last->cause, failure->cause) == 0 &&
@@ -181,6 +186,13 @@ CK_RV backup_failures_clear(struct context *context)
 	if (!last)
 		return CKR_OK;
 
+	uint64_t lost_index = last->lost_index;
 	craton__backup_failure__free_unpacked(last, NULL);
+
+	/* A resumed backup may be older than the lost one, and then does not replace it. */
+	struct backup_mark mark;
+	enum err err = directory_backup_mark(context->node->directory, &mark);
+	if (err != ERR_OK || (lost_index && lost_index == mark.backup_index))
+		return context_fail_err(context, err, "reading the record of the last backup");
 	return write_record(context, "", 0);
 }

@@ -27,7 +27,8 @@
  * hour. */
 CK_RV backup_failures_record(struct context *context);
 
-/* Ends the recorded failure of the job that has sent the BackupEnd request, if there is one. */
+/* Ends the recorded failure of the job that has sent the BackupEnd request, if there is one. The
+ * record stays while the backup that the job may have lost is the latest. */
 CK_RV backup_failures_clear(struct context *context);
 
 /* Fills status->backup_failures, once status->backup_index is set. Failures from before a restore

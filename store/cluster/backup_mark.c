@@ -199,7 +199,8 @@ enum err backup_loss_add_setting(struct backup_loss *loss, const char *name,
 	if (!failure)
 		return ERR_NO_MEMORY;
 
-	/* Two jobs may share a folder, and the one that has found less may have looked later. */
+	/* If two jobs doubt the same backup, the lower kept index counts. They may share a folder
+	 * that has lost more between their reports. */
 	if (failure->lost_index > loss->lost_index ||
 	    (failure->lost_index == loss->lost_index && failure->kept_index < loss->kept_index))
 		*loss = (struct backup_loss){ failure->lost_index, failure->kept_index };
@@ -228,8 +229,10 @@ enum err directory_backup_mark(struct directory *directory, struct backup_mark *
 		err = read_mark(reader, out);
 	if (err == ERR_OK)
 		err = settings_visit(reader, SETTING_BACKUP_FAILURE, visit_failure, &loss);
-	if (err == ERR_OK)
-		out->kept_index = backup_loss_get_kept_index(&loss, out->backup_index);
+	if (err == ERR_OK) {
+		uint64_t kept_index = backup_loss_get_kept_index(&loss, out->backup_index);
+		out->kept_index = kept_index >= out->first_index ? kept_index : 0;
+	}
 
 	readers_return(directory->readers, reader);
 	return err;

@@ -627,6 +627,9 @@ static void latest_backup_is_in_doubt_if_a_failing_job_lacks_it(void)
 	CU_ASSERT_TRUE(is_lost_with(index - 1, 0));
 	CU_ASSERT_FALSE(is_lost_with(index, 0));
 	CU_ASSERT_TRUE(is_lost_with(index, 1));
+
+	report_index(index - 1, 0);
+	CU_ASSERT_TRUE(read_failures()->is_backup_lost);
 }
 
 static void backup_beside_a_failing_job_counts_until_its_folder_loses_more(void)

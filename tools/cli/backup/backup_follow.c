@@ -193,6 +193,7 @@ static void check_latest_backup(struct follower *follower)
 		return;
 
 	print_error(follower, &why);
+	follower->search_due = 0;
 	if (follower->watch.losses)
 		note_failure(follower, &why);
 

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Only an administrator learns which members hold which keys, so one such token may be enough to
- * stop a key. */
+/* Returns true if a member cannot use its second token. An application is not told which members
+ * hold which keys, so that token may be the only holder of a key. */
 static bool is_second_token_out(const struct doctor *doctor)
 {
 	for (size_t i = 0; i < doctor->exam_count; i++) {

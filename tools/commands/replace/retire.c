@@ -289,9 +289,9 @@ static enum err check_dispensable(struct retire_task *task)
 	                                                 task->history.backup_index);
 	if (kept_index < formers->list[formers->count - 1].next_era)
 		return complain(&task->complaint, ERR_REFUSED,
-		                "node %s has no record of a backup under the new domain keys, so "
-		                "its token would open no backup at all. Run `craton backup save "
-		                "FILE` first, or add --force",
+		                "node %s has no record of a backup under the new domain keys, or a "
+		                "backup job may have lost it. Its token would then open no backup "
+		                "at all. Run `craton backup save FILE` first, or add --force",
 		                task->config->name);
 	return ERR_OK;
 }
