@@ -80,9 +80,11 @@ fault_runs = {
   'power mix': [['soak'], 90, 20261225, ['power-one', 'power-all', 'kill', 'kill-all'], []],
   'cut off, refuse and linearizable': [['soak'], 90, 20261123, fault_cutting, ['--minority', 'refuse', '--reads', 'linearizable']],
 }
-# The greedy client and a burst of starts load the nodes fully, and their runs keep the default timeouts. So no other test may take their processors.
+# The greedy client and a burst of starts load the nodes fully, and their runs keep the default timeouts. A burst of calls must finish 160 TLS handshakes
+# within a shortened timeout. So no other test may take their processors.
+fault_lone_runs = ['greedy client', 'applications', 'queues', 'queues of second tokens']
 foreach name, run : fault_runs
-  test('fault: ' + name, find_program('run'), suite: ['fault'] + run[0], priority: 100, timeout: 1800, is_parallel: name not in ['greedy client', 'applications'],
+  test('fault: ' + name, find_program('run'), suite: ['fault'] + run[0], priority: 100, timeout: 1800, is_parallel: name not in fault_lone_runs,
     args: ['--seconds', run[1].to_string(), '--seed', run[2].to_string(), '--only', ','.join(run[3]), '--each', '--complete', '--pace-us', '100000'] + run[4],
     depends: [fault_relay, fault_client, fault_greedy, fault_application, fault_queue, fault_token, fault_disk, fault_clock, fault_power, craton, cratond, craton_pkcs11],
     env: ['CRATON_BUILD=' + meson.project_build_root()])
