@@ -54,6 +54,11 @@ class WrongResults(unittest.TestCase):
         self.order("result", "C_Encrypt", mechanism=CKM_RSA_PKCS)
         self.assertEqual(self.encrypt(self.key), self.right)
 
+    def test_only_the_spared_thread_gets_right_results(self):
+        for thread, is_right in (read("/proc/thread-self/comm").strip(), True), ("another", False):
+            self.order("result", "C_Encrypt", spares=thread)
+            self.assertEqual(self.encrypt(self.key) == self.right, is_right, thread)
+
     def test_new_keys_come_out_different(self):
         for effect, function, make in (("result", "C_CreateObject", self.create_key), ("result", "C_UnwrapKey", self.wrap_and_unwrap),
                                        ("key", "C_WrapKey", self.wrap_and_unwrap)):

@@ -80,10 +80,14 @@ class DamageCluster(DevCluster):
             node.wait()
 
     def falsify(self, name, function, effect="result", count=1, **more):
-        """Orders `count` wrong results, or lasting ones with 0. `more` has nth, mechanism, attribute or bit (tests/fault/token/wrong.h)."""
+        """Orders `count` wrong results, or lasting ones with 0. `more` has further settings of tests/fault/token/wrong.h."""
         write(f"{self.folder}/{name}/shim.conf.wrong", "")
         settings = {"function": function, "count": count, **more}
         self.set_token(name, f"wrong = {effect}\n" + "\n".join(f"wrong_{key} = {value}" for key, value in settings.items()))
+
+    def falsify_request(self, name, function, effect="result", **more):
+        """Orders one wrong result for a request. An earlier wrong result starts the node's self-test, which must not get this one."""
+        self.falsify(name, function, effect, spares="health-care", **more)
 
     def list_wrong_results(self, name):
         """The function of each wrong result since falsify."""

@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 static const struct {
@@ -87,6 +88,8 @@ static int take_wrong(struct faults *faults, const char *name, const char *value
 		faults->wrong_attribute = control_number(name, value);
 	else if (strcmp(name, "wrong_bit") == 0)
 		faults->wrong_bit = control_number(name, value);
+	else if (strcmp(name, "wrong_spares") == 0)
+		snprintf(faults->wrong_spared_thread, THREAD_NAME_SIZE, "%s", value);
 	else if (strcmp(name, "wrong_nth") == 0)
 		faults->wrong_nth = control_number(name, value);
 	else if (strcmp(name, "wrong_count") == 0)
@@ -180,11 +183,19 @@ bool faults_spend_error(void)
 	return is_spent;
 }
 
+static bool is_this_thread(const char *name)
+{
+	char own_name[THREAD_NAME_SIZE];
+	return *name && prctl(PR_GET_NAME, own_name) == 0 && strcmp(own_name, name) == 0;
+}
+
 static bool count_result_locked(struct token_result result, enum wrong_effect effect)
 {
 	if (effect != current.wrong_effect || !fault_strikes(&current.wrong, result.function, false))
 		return false;
 	if (current.wrong_mechanism != WRONG_ANY && current.wrong_mechanism != result.mechanism)
+		return false;
+	if (is_this_thread(current.wrong_spared_thread))
 		return false;
 
 	results_counted++;

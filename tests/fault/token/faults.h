@@ -38,11 +38,13 @@ struct fault {
 };
 enum wrong_effect { WRONG_NONE, WRONG_RESULT, WRONG_KEY, WRONG_STUCK };
 #define WRONG_ANY (~0ul)
+#define THREAD_NAME_SIZE 16
 struct faults {
 	struct fault latency, hang, error, crash, wrong;
 	enum wrong_effect wrong_effect;
 	unsigned long wrong_mechanism, wrong_attribute, wrong_bit; /* WRONG_ANY unless they are given */
 	unsigned long wrong_nth, wrong_count;
+	char wrong_spared_thread[THREAD_NAME_SIZE];
 	uint64_t latency_us;
 	CK_RV error_rv;
 	unsigned long error_count; /* 0: any number */

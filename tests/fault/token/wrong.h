@@ -10,6 +10,7 @@
  *	wrong_function = …    only these functions
  *	wrong_mechanism = N   only calls with this mechanism
  *	wrong_attribute = N   only this attribute of C_GetAttributeValue
+ *	wrong_spares = NAME   calls from the thread of this name stay right, and do not count
  *	wrong_nth = N         the first wrong result among those that match; default: 1
  *	wrong_count = N       the number of wrong results from there on; default: all
  *	wrong_bit = N         the bit to flip, modulo the result's size; default: one in the middle
