@@ -12,6 +12,7 @@ import subprocess
 import sys
 import time
 
+from check_history import FULL_DISK_KNOWN_US
 from isolation import dies_with_us
 from network import CLIENT_PORT, CLIENTS, PEER_PORT
 
@@ -139,6 +140,7 @@ class Cluster(DevCluster):
         super().__init__(folder, build)
         self.network, self.craton = network, build + "/craton"
         self.settings = {"minority": "serve", "reads": "session"}     # as set; a node that suffers a fault may be unable to tell them
+        self.room_at = 0     # time.monotonic() from which no node goes by a report of a full disk
         self.make(count, module)
         inside = network.inside if network else lambda name: dies_with_us()
         self.nodes = [Node(name, os.path.join(folder, name), build, inside(name)) for name in self.names]
@@ -255,6 +257,14 @@ class Cluster(DevCluster):
 
     def settle(self):
         self.until("all nodes serve and follow one leader", self.is_settled)
+
+    def note_freed_disks(self):
+        self.room_at = time.monotonic() + FULL_DISK_KNOWN_US / 1e6
+
+    def await_room(self):
+        """Call this before creating an object that must not be refused. Nodes refuse objects while a peer's report of a full disk counts.
+        Status does not show the reports that are on their way, so this waits until the last one has expired."""
+        self.wait(max(0, self.room_at - time.monotonic()))
 
     def await_open_gate(self):
         self.until("the version gate is open", lambda: all(status and status["level"] == status["level_known"] for status in self.statuses()))

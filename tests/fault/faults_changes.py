@@ -104,6 +104,7 @@ class HeldChange:
     def __init__(self, world, node, dice):
         self.label = "held-%d" % now_us()
         self.world, self.node, self.command = world, node, dice.choice(("make", "destroy"))
+        world.cluster.await_room()
         self.teller = start_teller(world, write_patient_conf(world.cluster))
         self.observer = start_teller(world, node.path("craton.conf"))
 
@@ -112,6 +113,14 @@ class HeldChange:
 
     def has_returned(self):
         return bool(select.select([self.teller.process.stdout], [], [], 0)[0])
+
+    def is_applied(self):
+        has_returned = self.has_returned()     # asked first, because a change may be applied and return between the two questions
+        if self.is_seen_by(self.observer):
+            return True
+        if has_returned:
+            raise Trouble("the application's change returns %s, and node %s has not applied it" % (self.teller.end().rv, self.node.name))
+        return False
 
     @contextlib.contextmanager
     def at_barrier(self):
@@ -125,7 +134,7 @@ class HeldChange:
 
         with disk_is(slow, HANG):
             self.teller.begin(self.command, label)
-            cluster.until("node %s has applied the change" % self.node.name, lambda: self.is_seen_by(self.observer), look_seconds=0.01)
+            cluster.until("node %s has applied the change" % self.node.name, self.is_applied, look_seconds=0.01)
             yield
 
     def finish(self):

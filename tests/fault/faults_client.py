@@ -40,9 +40,11 @@ def run_greedy(cluster, *words):
 def greedy_client(world, dice):
     """Stores until it is refused, then sends large requests and slow generations on many connections. The others may be refused new objects, nothing else."""
     cluster = world.cluster
+    cluster.await_room()
     world.begins("-")
-    # Just after a full disk, the nodes still go by that member's last report of its free space.
-    stored = cluster.until("there is room for an object", lambda: sum(run_greedy(cluster, "store", size, WRITERS) for size in OBJECT_SIZES))
+    stored = sum(run_greedy(cluster, "store", size, WRITERS) for size in OBJECT_SIZES)
+    if not stored:
+        raise Trouble("the greedy client could store no object")
     calls = run_greedy(cluster, "press", PRESS_SECONDS)
     cleared = run_greedy(cluster, "clear")
     if world.owner:     # With --resident, the cluster has keep-destroyed, so the destroyed objects would still fill the disks.

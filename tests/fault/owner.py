@@ -14,7 +14,6 @@ from resident import KINDS, OwnerKey, OwnerToken, offer, open_slot
 from resident_load import ResidentLoad
 
 CKR_ACTION_PROHIBITED = 0x1b
-KEY_ROOM_BYTES = 256 * 1024
 
 
 class Owner:
@@ -80,14 +79,6 @@ class Owner:
         names = {node.name for node in nodes}
         self.cluster.until(f"the holders of {key.label} are {sorted(names)}", lambda: read_holders() == names)
 
-    def await_room(self):
-        """After a member's disk was full, the nodes refuse new objects until that member has reported its free space again."""
-        def has_room(node):
-            status = node.status()
-            return status and status["directory_bytes_max"] - status["directory_bytes"] >= KEY_ROOM_BYTES
-
-        self.cluster.until("every node has room for a key", lambda: all(map(has_room, self.cluster.with_tokens())))
-
     def attach(self, keys, slot):
         for node in self.cluster.with_tokens():
             for key in keys:
@@ -119,7 +110,7 @@ class Owner:
             with self.changing(node) as token:
                 token.put(key)
 
-        self.await_room()
+        self.cluster.await_room()
         self.administer("slot", "create", "--label", label)
         self.attach([key], label)
         self.use_through_each([key], label)

@@ -102,6 +102,8 @@ class World:
         self.cluster.settle()
         self.clients.until_called(self.calls_before)
         self.note()
+        if "space" in kind.needs:
+            self.cluster.note_freed_disks()
         self.injected[kind.name] += 1
         print("%4d  %-20s %-8s %5.1f s, well again after %4.1f s  %s"
               % (number, kind.name, self.node, (done_us - asked_us) / 1e6, (now_us() - done_us) / 1e6, self.detail), flush=True)
