@@ -33,6 +33,25 @@ static void replaced_file_is_old_or_new_and_new_once_written(void)
 		.prepare = write_old_file, .work = replace_file, .check = check_old_or_new });
 }
 
+static void write_old_file_and_draft(void)
+{
+	write_old_file();
+	scenario_write("draft", "new");
+}
+
+static void rename_draft(void)
+{
+	REQUIRE_OK(file_rename(scenario_path("draft"), scenario_path("file")));
+	scenario_acknowledge(1);
+}
+
+static void acknowledged_rename_survives(void)
+{
+	scenario_cut_everywhere(&(struct scenario){ .prepare = write_old_file_and_draft,
+	                                            .work = rename_draft,
+	                                            .check = check_old_or_new });
+}
+
 /* ------------------------------------------------------------------ folders */
 
 static void make_nested_folder(void)
@@ -193,7 +212,7 @@ static void sealed_backup_survives(void)
 }
 
 TESTS_WITH("power: files", scenario_set_up, scenario_tear_down,
-           SAY(replaced_file_is_old_or_new_and_new_once_written),
+           SAY(replaced_file_is_old_or_new_and_new_once_written), SAY(acknowledged_rename_survives),
            SAY(created_folder_survives_with_its_parents),
            SAY(folder_that_another_program_created_survives),
            SAY(adoption_leaves_all_old_or_all_new_files),

@@ -196,6 +196,11 @@ static void check_log(unsigned acknowledged)
 	unsigned found = find_last_step(&node.saved);
 	if (found != acknowledged + 1) /* the step that was under way may have reached the disk */
 		CHECK_EQUAL(found, acknowledged);
+
+	/* The log opens without reading the snapshot's file. */
+	if (node.saved.has_snapshot)
+		REQUIRE_OK(snapshots_check_stored(node.snapshots, &node.saved.snapshot,
+		                                  &scenario_complaint));
 	close_all();
 }
 

@@ -114,9 +114,25 @@ static bool try_make_folder(unsigned call)
 	return has_failed;
 }
 
+static bool try_rename(unsigned call)
+{
+	struct path draft = path_join(folder, "draft");
+	CU_ASSERT_EQUAL(file_write(draft.text, "hello", 5, 0600), ERR_OK);
+	syncs_until_failure = call;
+	return check_sync_result(file_rename(draft.text, in_folder("a")));
+}
+
+static bool try_unlink(unsigned call)
+{
+	syncs_until_failure = call;
+	return check_sync_result(file_unlink(in_folder("a")));
+}
+
 static void failed_sync_of_a_file_or_folder_is_reported(void)
 {
 	fail_each_sync(try_write);
+	fail_each_sync(try_rename);
+	fail_each_sync(try_unlink);
 	fail_each_sync(try_make_folder);
 }
 

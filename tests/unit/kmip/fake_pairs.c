@@ -60,7 +60,12 @@ CK_RV fake_pairs_begin(const CK_MECHANISM *mechanism, const struct attribute_lis
 	if (current_mechanism == CKM_RSA_PKCS_PSS)
 		current_pss = *(const CK_RSA_PKCS_PSS_PARAMS *)mechanism->pParameter;
 
-	return current_mechanism == CKM_RSA_PKCS_OAEP ? CKR_MECHANISM_PARAM_INVALID : CKR_OK;
+	if (current_mechanism != CKM_RSA_PKCS_OAEP)
+		return CKR_OK;
+
+	const CK_RSA_PKCS_OAEP_PARAMS *oaep = mechanism->pParameter;
+	bool is_sha1 = oaep->hashAlg == CKM_SHA_1 && oaep->mgf == CKG_MGF1_SHA1;
+	return is_sha1 ? CKR_OK : CKR_MECHANISM_PARAM_INVALID;
 }
 
 static EVP_PKEY_CTX *create_context(void)
@@ -119,6 +124,8 @@ CK_RV fake_pairs_decrypt(struct bytes input, CK_BYTE *output, CK_ULONG *size)
 	EVP_PKEY_decrypt_init(context);
 	if (current_mechanism == CKM_RSA_X_509)
 		EVP_PKEY_CTX_set_rsa_padding(context, RSA_NO_PADDING);
+	if (current_mechanism == CKM_RSA_PKCS_OAEP)
+		EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_OAEP_PADDING);
 
 	size_t length = *size;
 	bool is_done = EVP_PKEY_decrypt(context, output, &length, input.data, input.size) == 1;

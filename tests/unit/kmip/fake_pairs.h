@@ -1,5 +1,5 @@
-/* The fake slot's RSA and EC keys, which compute with OpenSSL. Like SoftHSM, the slot has raw RSA.
- * It has no OAEP at all. */
+/* The fake slot's RSA and EC keys, which compute with OpenSSL. Like SoftHSM, the slot has raw RSA,
+ * has OAEP only with SHA-1, and ignores OAEP's label. */
 #pragma once
 #include "common/cryptoki/attribute/attributes.h"
 

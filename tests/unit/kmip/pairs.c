@@ -14,6 +14,7 @@
 #define SHA256 "HASHING_ALGORITHM=6 "
 #define PSS SHA256 "PADDING_METHOD=10 "
 #define OAEP SHA256 "PADDING_METHOD=2 "
+#define OAEP_SHA1 "HASHING_ALGORITHM=4 PADDING_METHOD=2 "
 #define SCALAR VALUE_A VALUE_B
 
 /* An ECPrivateKey on P-256 without its public point, which OpenSSL would add. */
@@ -342,6 +343,10 @@ static void rsa_decrypts_only_with_the_same_padding(void)
 	client_check_has(encrypt_and_decrypt(OAEP "P_SOURCE=a", OAEP "P_SOURCE=b"), "failed 10");
 	client_check_has(encrypt_and_decrypt(OAEP, OAEP "MASK_GENERATOR_HASHING_ALGORITHM=4"),
 	                 "failed 10");
+
+	/* The token itself decrypts with SHA-1, but would ignore the label. */
+	client_check_has(encrypt_and_decrypt(OAEP_SHA1, OAEP_SHA1), " DATA=secret");
+	client_check_has(encrypt_and_decrypt(OAEP_SHA1, OAEP_SHA1 "P_SOURCE=a"), "failed 10");
 }
 
 TESTS_WITH("pairs", NULL, client_stop, SAY(halves_inherit_common_attributes_and_are_linked),
