@@ -1,5 +1,6 @@
 # `cratond init` and `cratond join`. ../meson.build explains the tables.
 needs = {
+  'interrupted-login': signal_in_login,
   'join': [keys_program, fault_token],
   'join-kills': [fault_token, kill_at_rename],
   'setup-again': kill_at_program,
@@ -8,6 +9,7 @@ needs = {
   'wrong-address-cases': kill_at_rename,
 }
 runs = {
+  'interrupted-login': {},
   'join': { 'waits': 25 },
   'join-code': {},
   'join-kills': { 'in': ['integration'] },
