@@ -144,11 +144,14 @@ bool sponsor_is_worker(int argc, char *const argv[])
 	return argc == 2 && strcmp(argv[1], WORKER_VERB) == 0;
 }
 
+/* The worker gets time to finish even if the node is killed, because SoftHSM rewrites the token's
+ * file during a login and must not be interrupted in that. */
 int sponsor_worker_main(void)
 {
 	struct sponsor_wrap_message result = { .err = ERR_OK };
 	struct buf job, message;
 	prctl(PR_SET_NAME, "cratond-wrap");
+	worker_outlive_supervisor();
 	log_to_stderr(LOG_WARN_LINE);
 
 	buf_init(&job, WORKER_MESSAGE_SIZE_MAX);
