@@ -3,7 +3,9 @@ project('craton', 'c',
   license: 'Apache-2.0',
   meson_version: '>= 1.0',
   default_options: [
-    'c_std=gnu11', 'warning_level=2', 'werror=true', 'buildtype=debugoptimized',
+    # C23, by the name that Debian 12's meson and gcc know
+    'c_std=gnu2x',
+    'warning_level=2', 'werror=true', 'buildtype=debugoptimized',
     # asserts guard what only we could break: they stay on in release builds
     'b_ndebug=false',
   ])
@@ -13,6 +15,8 @@ add_project_arguments(cc.get_supported_arguments(
   '-Wconversion', '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wvla',
   '-fvisibility=hidden', '-D_GNU_SOURCE', '-D_FORTIFY_SOURCE=2', '-fstack-protector-strong'),
   language: 'c')
+# Without this option, gcc 15 and later clear only a union's first member for `{ 0 }`, and the other members keep old bytes of the stack.
+add_project_arguments(cc.get_supported_arguments('-fzero-init-padding-bits=all'), language: 'c')
 add_project_arguments('-DCRATON_VERSION="@0@"'.format(meson.project_version()), language: 'c')
 version_numbers = ['-DCRATON_MAJOR=' + meson.project_version().split('.')[0], '-DCRATON_MINOR=' + meson.project_version().split('.')[1]]
 

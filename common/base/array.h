@@ -7,6 +7,14 @@
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
+/* Marks an array of bytes that a string literal fills completely, with no room for the final NUL.
+ * The compiler warns of such an array unless it has this mark. */
+#if __has_attribute(nonstring)
+#define UNTERMINATED __attribute__((nonstring))
+#else
+#define UNTERMINATED
+#endif
+
 /* Reallocates `items` so that it can hold `count` items. `items` must be NULL or come from malloc.
  * The capacity is rounded up to a power of two, so repeated appending takes linear time, and the
  * caller need not store the capacity.

@@ -1,5 +1,6 @@
 /* PKCS#11 3.0: interfaces, C_SessionCancel, and messages. Not applicable to SoftHSM 2.6.1, which is older. */
 #include "tests/conformance/mechanisms.h"
+#include "common/base/array.h"
 
 static bool is_2_40_only(void)
 {
@@ -102,7 +103,7 @@ static void the_user_may_log_in_by_name(void)
 
 /* ---- messages */
 
-static CK_BYTE iv[12] = { 1, 2, 3 }, aad[7] = "it is I";
+static CK_BYTE iv[12] = { 1, 2, 3 }, aad[7] UNTERMINATED = "it is I";
 static CK_BYTE *const data = (CK_BYTE_PTR)(uintptr_t)known_data;
 
 static CK_ULONG gcm_reference(CK_ULONG size, CK_BYTE *out)

@@ -1,7 +1,8 @@
 /* Keys made of keys: what copies, unwrapped and derived keys are, and what templates and permissions say of them. */
 #include "tests/conformance/mechanisms.h"
+#include "common/base/array.h"
 
-static CK_BYTE value[32] = "thirty-two bytes, known to all..", wrapped[512];
+static CK_BYTE value[32] UNTERMINATED = "thirty-two bytes, known to all..", wrapped[512];
 static CK_MECHANISM kw = { CKM_AES_KEY_WRAP, NULL, 0 }, aes_gen = { CKM_AES_KEY_GEN, NULL, 0 };
 
 static bool flag(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type)

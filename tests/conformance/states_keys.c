@@ -1,7 +1,8 @@
 /* Generating, wrapping, unwrapping, deriving. */
 #include "tests/conformance/states.h"
+#include "common/base/array.h"
 
-static CK_BYTE block[16] = "sixteen bytes...", wrapped[24] = { 0x8f, 0x4c };
+static CK_BYTE block[16] UNTERMINATED = "sixteen bytes...", wrapped[24] = { 0x8f, 0x4c };
 
 static CK_RV and_destroy(CK_SESSION_HANDLE s, CK_RV rv, CK_OBJECT_HANDLE object)
 {

@@ -1,5 +1,6 @@
 /* The clock: from one thing that happens to the next. */
 #include "common/base/crypto/digest.h"
+#include "common/base/array.h"
 #include "tests/sim/sim.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -74,7 +75,7 @@ static void choose_profile(void)
 
 static void begin(uint64_t seed, unsigned nodes)
 {
-	static const uint8_t key[32] = "the secret of a simulated cluste";
+	static const uint8_t key[32] UNTERMINATED = "the secret of a simulated cluste";
 	dice_seed(seed * 8 + nodes);
 	sim.seed = seed;
 	sim.nodes_founding = nodes;

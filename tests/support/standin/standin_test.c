@@ -15,7 +15,7 @@ static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
 static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY, private_class = CKO_PRIVATE_KEY;
 static CK_KEY_TYPE aes = CKK_AES, generic = CKK_GENERIC_SECRET, ec = CKK_EC;
 static CK_ULONG full = 32, odd = 9;
-static CK_BYTE wrapping_value[32] = "0123456789abcdef0123456789abcdef";
+static CK_BYTE wrapping_value[32] UNTERMINATED = "0123456789abcdef0123456789abcdef";
 static CK_BYTE p256[] = { 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 3, 1, 7 },
 	       p384[] = { 6, 5, 0x2b, 0x81, 4, 0, 0x22 };
 #define YES(type) { type, &yes, sizeof yes }

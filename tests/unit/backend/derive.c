@@ -1,4 +1,5 @@
 #include "tests/unit/backend/workshop.h"
+#include "common/base/array.h"
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
@@ -96,7 +97,7 @@ static void a_derived_key_is_as_closed_as_its_owner_asked(void)
 	CU_ASSERT_PTR_NULL(object_get(closed, CKA_VALUE));
 	read_value(&shop, open, &read);
 	/* The same key by another name: what the open one's value encrypts, the closed one does. */
-	static const uint8_t block[16] = "sixteen bytes...";
+	static const uint8_t block[16] UNTERMINATED = "sixteen bytes...";
 	uint8_t expected[32];
 	int size = 0;
 	struct buf encrypted;

@@ -1,4 +1,5 @@
 #include "tests/unit/backend/workshop.h"
+#include "common/base/array.h"
 #include <string.h>
 
 static const struct bytes message = { "one block, or two blocks of DES.", 32 };
@@ -82,7 +83,7 @@ static void a_secret_leaves_and_returns_under_every_wrapping_mechanism(void)
 /* Also where the token, sealing it, would have made it longer (SoftHSM 2.6.1 fills up with zeros what it wraps with AES). */
 static void an_open_secret_leaves_with_its_own_length(void)
 {
-	static const uint8_t value[20] = "twenty bytes, not 21";
+	static const uint8_t value[20] UNTERMINATED = "twenty bytes, not 21";
 	struct workshop shop;
 	struct pair rsa;
 	struct buf wrapped, plain;

@@ -1,6 +1,7 @@
 /* New keys: once, wherever their halves are, and nothing of them forged. A real token, consensus of one. */
 #include "tests/unit/node/asks.h"
 #include "backend/token/module.h"
+#include "common/base/array.h"
 #include "store/parts.h"
 #include <stdlib.h>
 #include <string.h>
@@ -260,7 +261,7 @@ static Craton__Reply *generate_pair(bool public_is_token, bool private_is_token)
 
 static Craton__Reply *crypt_with(Craton__CryptKind kind, Craton__ObjectRef *key, const ProtobufCBinaryData *signature)
 {
-	static const uint8_t digest[32] = "a digest of what is to be signed";
+	static const uint8_t digest[32] UNTERMINATED = "a digest of what is to be signed";
 	Craton__Crypt body = CRATON__CRYPT__INIT;
 	Craton__Mechanism mechanism;
 	craton__mechanism__init(&mechanism);
