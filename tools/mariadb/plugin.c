@@ -8,6 +8,11 @@
 #include <stdio.h>
 #include <string.h>
 
+/* my_global.h makes `bool` unusable unless it is a macro already, and in C23 it is a keyword. */
+#ifndef bool
+#define bool bool
+#endif
+
 #define HAVE_EncryptAes128Ctr 1
 #define HAVE_EncryptAes128Gcm 1
 #pragma GCC visibility push(default)
