@@ -64,7 +64,7 @@ static const struct mode *find_mode(const struct question_input *input, const st
 }
 
 struct cipher_job {
-	char name[32];
+	char name[48];
 	const struct blob *key;
 	ProtobufCBinaryData iv, aad;
 	size_t tag_size;
