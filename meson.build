@@ -17,6 +17,8 @@ add_project_arguments(cc.get_supported_arguments(
   language: 'c')
 # Without this option, gcc 15 and later clear only a union's first member for `{ 0 }`, and the other members keep old bytes of the stack.
 add_project_arguments(cc.get_supported_arguments('-fzero-init-padding-bits=all'), language: 'c')
+# The packages of debug symbols need a build id, and not every gcc adds one by itself.
+add_project_link_arguments('-Wl,--build-id', language: 'c')
 add_project_arguments('-DCRATON_VERSION="@0@"'.format(meson.project_version()), language: 'c')
 version_numbers = ['-DCRATON_MAJOR=' + meson.project_version().split('.')[0], '-DCRATON_MINOR=' + meson.project_version().split('.')[1]]
 
