@@ -72,6 +72,7 @@ def copy_image(root):
     shutil.copy(root / "usr/share/libc-bin/nsswitch.conf", root / "etc")
     (root / "usr/lib/ssl").mkdir(exist_ok=True)
     (root / "usr/lib/ssl/openssl.cnf").symlink_to("/etc/ssl/openssl.cnf")    # as packaged: a machine may divert it to a file of no package
+    read_output("ldconfig", "-N", "-r", root)    # likewise, a library's link may lead to a newer version of no package
     # The rest is the work of maintainer scripts and of Debian's installer.
     (root / "sbin/init").symlink_to("/lib/systemd/systemd")
     (root / "usr/bin/awk").symlink_to("mawk")
