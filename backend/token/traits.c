@@ -29,9 +29,8 @@ static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY, private_class = CKO_PRIVAT
 static CK_KEY_TYPE key_aes = CKK_AES, key_ec = CKK_EC, key_rsa = CKK_RSA;
 
 /* The values of the two AES test keys. They are public, and are used for nothing else. */
-static CK_BYTE wrapping_value[KEY_SIZE] UNTERMINATED = "a wrapping key that is no secret",
-					sample_value[KEY_SIZE] UNTERMINATED =
-						"a sample that is not one either.";
+static CK_BYTE wrapping_value[KEY_SIZE] UNTERMINATED = "a wrapping key that is no secret";
+static CK_BYTE sample_value[KEY_SIZE] UNTERMINATED = "a sample that is not one either.";
 
 #define YES(type) { type, &yes, sizeof yes }
 #define NO(type) { type, &no, sizeof no }
