@@ -4,6 +4,7 @@
 #include "common/base/child.h"
 #include "common/base/clock.h"
 #include "common/base/log/log.h"
+#include "common/base/write/place.h"
 #include "tools/cli/dev/control.h"
 #include "tools/cli/dev/dev.h"
 #include "tools/cli/dev/dev_tpm.h"
@@ -22,6 +23,7 @@
 #define RESTART_LAST_MS 5000
 #define STEADY_MS 5000           /* a node that ran this long is restarted at once */
 #define STOP_MS 20000            /* for a node to end after SIGTERM */
+#define WORKERS_MS 20000         /* the longest that a node's start waits for the workers of its last run */
 #define LOOK_EVERY_MS 20
 #define LINE_PATIENCE_MS 2000
 
@@ -36,9 +38,11 @@ struct process {
 	enum dev_tpm_part part;  /* only for a process of a TPM */
 	pid_t pid;               /* 0: not running */
 	bool is_wanted;
+	bool is_restart;         /* the next start was not asked for, and counts in `restarts` */
 	int64_t started_ms;
 	int64_t restart_at_ms;   /* if wanted and not running */
 	int64_t delay_ms;
+	deadline_ms wait_until;  /* the end of WORKERS_MS */
 	unsigned restarts, failures; /* as in struct process_status */
 	char ending[64];
 };
@@ -51,30 +55,65 @@ struct supervisor {
 	bool is_over;
 };
 
-static pid_t spawn_process(const struct supervisor *supervisor, const struct process *process)
+/* A node's workers (backend/worker/worker.h) can outlive it for some seconds. During their login,
+ * a SoftHSM token's file is empty for a moment, and a node that starts then does not find the token.
+ * So a node starts only after the workers of its last run have ended, as under systemd.
+ *
+ * To notice their end, the supervisor locks the node's log and gives that descriptor to the node,
+ * whose workers inherit it. This function returns false while an earlier run holds such a lock, but
+ * only for WORKERS_MS: a token's module may have passed the log to a process that never ends.
+ * Otherwise it locks `log` for the next run. */
+static bool claim_log(const struct process *process, int log)
+{
+	bool is_held = flock(log, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+	if (is_held && !deadline_passed(process->wait_until))
+		return false;
+
+	flock(log, LOCK_SH | LOCK_NB);
+	return true;
+}
+
+/* Starts a node or the KMIP server. Returns its pid, 0 if it must wait, or -1 after a failure. */
+static pid_t spawn_server(const struct supervisor *supervisor, const struct process *process)
 {
 	const struct dev *dev = &supervisor->dev;
-	ptrdiff_t place = process - supervisor->processes;
-	if (place >= FIRST_TPM_PLACE)
-		return dev_tpm_spawn(dev, process->node, process->part);
+	bool is_kmip = process == &supervisor->processes[KMIP_PLACE];
+	int log = file_open(dev_path(dev, process->node, "log"), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+	if (!is_kmip && !claim_log(process, log)) {
+		close(log);
+		return 0;
+	}
 
-	bool is_kmip = place == KMIP_PLACE;
 	const char *argv[] = { is_kmip ? supervisor->programs.kmip : supervisor->programs.cratond, "-c",
 	                       dev_path(dev, process->node, is_kmip ? "kmip.conf" : "cratond.conf"), NULL };
-	struct child child = { .argv = argv, .log = dev_path(dev, process->node, "log"),
+	struct child child = { .argv = argv, CHILD_FDS(-1, log, log), .log = dev_path(dev, process->node, "log"),
 	                       .orphan_signal = SIGTERM };
 	if (!process->started_ms)
 		dev_reserve_ports(process->node);
-	return child_start(&child);
+	pid_t pid = child_start(&child);
+	if (log >= 0)
+		close(log);
+	return pid;
+}
+
+/* Returns as spawn_server does. */
+static pid_t spawn_process(const struct supervisor *supervisor, const struct process *process)
+{
+	if (process < &supervisor->processes[FIRST_TPM_PLACE])
+		return spawn_server(supervisor, process);
+	if (process->part == DEV_TPM_MANAGER && !dev_tpm_may_start_manager(&supervisor->dev, process->node))
+		return 0;
+	return dev_tpm_spawn(&supervisor->dev, process->node, process->part);
 }
 
 static void process_start(struct supervisor *supervisor, struct process *process)
 {
-	if (process->part == DEV_TPM_MANAGER && !dev_tpm_may_start_manager(&supervisor->dev, process->node)) {
+	process->pid = spawn_process(supervisor, process);
+	if (!process->pid) {
 		process->restart_at_ms = clock_ms() + LOOK_EVERY_MS;
 		return;
 	}
-	process->pid = spawn_process(supervisor, process);
+	process->restarts += process->is_restart;
 	process->started_ms = clock_ms();
 	if (process->pid > 0) {
 		log_info("dev", "dev node started name=%s pid=%d", process->name, (int)process->pid);
@@ -94,6 +133,8 @@ static void process_ended(struct process *process)
 	log_info("dev", "dev node ended name=%s pid=%d how=\"%s\"", process->name, (int)process->pid, process->ending);
 	process->pid = 0;
 	process->is_wanted &= end.status != EX_CONFIG; /* its operator has to do something first */
+	process->is_restart = true;
+	process->wait_until = deadline_in(WORKERS_MS);
 	process->restart_at_ms = was_steady ? now : now + process->delay_ms;
 	process->failures += !was_steady;
 	process->delay_ms = was_steady ? RESTART_FIRST_MS : process->delay_ms * 2;
@@ -116,10 +157,8 @@ static deadline_ms restart_due(struct supervisor *supervisor)
 	deadline_ms next = DEADLINE_NEVER;
 	for (size_t i = 0; i < PLACES; i++) {
 		struct process *process = &supervisor->processes[i];
-		if (process->is_wanted && !process->pid && clock_ms() >= process->restart_at_ms) {
-			process->restarts++;
+		if (process->is_wanted && !process->pid && clock_ms() >= process->restart_at_ms)
 			process_start(supervisor, process);
-		}
 		if (process->is_wanted && !process->pid && process->restart_at_ms < next)
 			next = process->restart_at_ms;
 	}
@@ -170,7 +209,10 @@ static void stop_all(struct supervisor *supervisor)
 
 static void start_wanted(struct supervisor *supervisor, struct process *process)
 {
+	if (!process->is_wanted)
+		process->wait_until = deadline_in(WORKERS_MS);
 	process->is_wanted = true;
+	process->is_restart = false;
 	process->delay_ms = RESTART_FIRST_MS;
 	process->failures = 0;
 	if (!process->pid)
