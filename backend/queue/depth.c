@@ -12,20 +12,19 @@
 #define TOLERANCE_ALONE 32
 
 /* The slack is the total time that a limit on concurrent calls may lose, beyond the tolerated
- * slowdown, before the limit is raised. These are the slack's initial and greatest value, as
+ * slowdown, before the limit is lifted. These are the slack's initial and greatest value, as
  * multiples of the usual time per call. */
 #define SLACK_FIRST 8
 #define SLACK_MAX 32
 
-/* If a limit on concurrent calls slows the token too much, it is raised. The lowest limit, 1, is
- * then tried again only after a backoff. These are the initial and the greatest backoff, in
- * calls. */
+/* If a limit on concurrent calls has slowed the token too much, the lowest limit, 1, is tried again
+ * only after a backoff. These are the initial and the greatest backoff, in calls. */
 #define BACKOFF_FIRST 32
 #define BACKOFF_MAX 4096
 
 /* The backoff is reset once the limit of 1 has lasted for this many calls. Fewer would prove
  * nothing: if a limit costs only a few percent of the throughput, it takes this long until the lost
- * time adds up to enough to raise the limit. */
+ * time adds up to enough to lift the limit. */
 #define BACKOFF_RESET_CALLS 512
 
 /* If the time per call rises or falls by this factor, the token is taken to do another kind of
@@ -74,8 +73,20 @@ static bool is_backoff_stale(const struct call_depth *depth, int64_t pace_us)
 	       OTHER_WORK_FACTOR * pace_us < depth->backoff_pace_us;
 }
 
-/* Adds a finished call to the measurement of the token's time per call. Once the measurement is
- * complete, the limit of 1 is tried if calls seem to queue inside the token. */
+/* Returns the limit to apply after a measurement, or 0 for none. A fast token gets none. During a
+ * backoff, the raised limit applies if it is below the measured number of calls in the token.
+ * Otherwise the limit is 1 if calls seem to queue there. */
+static size_t choose_limit(const struct call_depth *depth)
+{
+	if (depth->usual_us < DEPTH_PACE_MIN_US)
+		return 0;
+	if (depth->backoff_left)
+		return depth->raised_limit < depth->usual_inside ? depth->raised_limit : 0;
+	return estimate_limit(depth, depth->shortest_us) < depth->usual_inside ? 1 : 0;
+}
+
+/* Adds a finished call to the measurement of the token's time per call, and chooses a limit once
+ * the measurement is complete. */
 static void measure_call(struct call_depth *depth, size_t inside, int64_t busy_us)
 {
 	depth->busy_us += busy_us;
@@ -93,22 +104,19 @@ static void measure_call(struct call_depth *depth, size_t inside, int64_t busy_u
 	depth->usual_us = depth->recent_us = pace_us;
 	depth->usual_inside = depth->inside_sum / depth->calls;
 	depth->age = 0;
-
-	bool is_due = depth->usual_us >= DEPTH_PACE_MIN_US && !depth->backoff_left;
-	bool may_queue = is_due && estimate_limit(depth, depth->shortest_us) < depth->usual_inside;
-	set_limit(depth, may_queue ? 1 : 0);
+	set_limit(depth, choose_limit(depth));
 }
 
 /* ---- under a limit */
 
-/* Raises a limit on concurrent calls that has slowed the token too much, and doubles the backoff
- * before a lower limit is tried again. The limit is removed altogether if its new value reaches the
- * number of calls that are in the token without a limit. */
-static void raise_limit(struct call_depth *depth, const struct depth_call *call)
+/* Lifts a limit on concurrent calls under which the token has become too slow. The cause may be the
+ * limit or slower work, and only a new measurement tells which. This function prepares a raised
+ * limit and a doubled backoff for the first case. In the second case, measure_call cancels the
+ * backoff, so the raised limit is never used. */
+static void fail_limit(struct call_depth *depth, const struct depth_call *call)
 {
-	size_t limit = estimate_limit(depth, call->ended_us - call->begun_us);
-	if (limit < 2 * depth->limit)
-		limit = 2 * depth->limit;
+	size_t estimate = estimate_limit(depth, call->ended_us - call->begun_us);
+	depth->raised_limit = estimate > 2 * depth->limit ? estimate : 2 * depth->limit;
 
 	depth->backoff = depth->backoff ? 2 * depth->backoff : BACKOFF_FIRST;
 	if (depth->backoff > BACKOFF_MAX)
@@ -116,11 +124,11 @@ static void raise_limit(struct call_depth *depth, const struct depth_call *call)
 	depth->backoff_left = depth->backoff;
 	depth->backoff_pace_us = depth->usual_us;
 
-	set_limit(depth, limit < depth->usual_inside ? limit : 0);
+	set_limit(depth, 0);
 }
 
 /* Accounts for one call in the slack, which is the time that the current limit may still lose
- * before it is raised. If `busy_us` is above the tolerated time per call, the difference is
+ * before it is lifted. If `busy_us` is above the tolerated time per call, the difference is
  * subtracted from the slack. If it is below, the difference is added. */
 static void charge_call(struct call_depth *depth, int64_t busy_us, int64_t now_us)
 {
@@ -128,7 +136,7 @@ static void charge_call(struct call_depth *depth, int64_t busy_us, int64_t now_u
 	int64_t tolerance = is_shared(depth, now_us) ? TOLERANCE_SHARED : TOLERANCE_ALONE;
 
 	/* Once the limit has lasted for DEPTH_TRIAL_CALLS calls, `busy_us` is capped, so that a
-	 * single pause of the machine does not raise the limit. The cap grows with the limit.
+	 * single pause of the machine does not lift the limit. The cap grows with the limit.
 	 * `busy_us` is the time since the previous call ended, so if all calls in the token end
 	 * together, the first one is charged with the time of all. */
 	int64_t most_us = 2 * ((int64_t)depth->limit + 2) * usual_us;
@@ -150,7 +158,7 @@ static void judge_limit(struct call_depth *depth, const struct depth_call *call)
 	bool is_faster = 5 * depth->recent_us < 3 * depth->usual_us;
 
 	if (depth->slack_us < 0) {
-		raise_limit(depth, call);
+		fail_limit(depth, call);
 	} else if (is_faster || depth->age >= DEPTH_AGE_CALLS) {
 		depth->backoff_left = 0;
 		set_limit(depth, 0);

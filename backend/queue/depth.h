@@ -6,8 +6,10 @@
  *
  * While calls overlap, the token's pace is measured, which is its busy time for each call. If some
  * call was much shorter than the others, they may have queued, and the least limit is tried. A
- * limit stays while the token keeps its pace. Otherwise it is raised or lifted, and the least one
- * is tried again after a backoff. Nothing here reads a clock or takes a lock. */
+ * limit stays while the token keeps its pace. Otherwise it is lifted, and the pace is measured
+ * again. If the token is still slow, the limit was not the cause, and the least one may be tried
+ * again at once. Otherwise a higher limit, or none, applies for a number of calls (the backoff).
+ * Nothing here reads a clock or takes a lock. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -59,11 +61,14 @@ struct call_depth {
 	size_t age;
 	int64_t recent_us;
 
-	/* The time that the limit may still cost before it is raised. */
+	/* The time that the limit may still cost before it is lifted. */
 	int64_t slack_us;
 
-	/* The number of calls between two trials of the least limit, and how many are left. */
+	/* The fewest calls between two trials of the least limit, and how many are left. */
 	size_t backoff, backoff_left;
+
+	/* The limit for the backoff. It is used only if it is below usual_inside. */
+	size_t raised_limit;
 
 	/* The usual pace at the time when a limit last failed. */
 	int64_t backoff_pace_us;

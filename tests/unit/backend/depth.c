@@ -81,6 +81,19 @@ static void narrow_token_keeps_its_pace_with_few_calls(void)
 	}
 }
 
+static void failed_limits_cost_a_partly_parallel_token_little(void)
+{
+	for (size_t parallel = 2; parallel < SESSIONS; parallel++) {
+		for (int64_t call_us = CALL_US / 5; call_us <= 1000000; call_us *= 2) {
+			struct token_model model = make_warm_model(parallel, call_us);
+			CU_ASSERT(measure_use(&model) >= 95);
+
+			model.depth.shared_until_us = INT64_MAX;
+			CU_ASSERT(measure_use(&model) >= 87);
+		}
+	}
+}
+
 static void parallel_or_fast_token_gets_no_limit(void)
 {
 	struct token_model parallel = make_warm_model(SESSIONS, CALL_US);
@@ -175,6 +188,23 @@ static void limit_returns_each_time_that_the_token_has_become_slower(void)
 	}
 }
 
+/* Slower work looks like a cost of the limit, but a higher limit would not make it faster. */
+static void slightly_slower_work_lifts_the_limit_only_for_one_measurement(void)
+{
+	for (int64_t percent = 115; percent <= 200; percent += 5) {
+		struct token_model model = make_warm_model(1, CALL_US);
+		model.depth.shared_until_us = INT64_MAX;
+		model.call_us = CALL_US * percent / 100;
+
+		size_t calls_beyond_one = 0;
+		for (int i = 0; i < DEPTH_AGE_CALLS / 2; i++) {
+			run_calls(&model, 1);
+			calls_beyond_one += model.depth.limit != 1;
+		}
+		CU_ASSERT(calls_beyond_one <= SESSIONS);
+	}
+}
+
 /* A parallel token on which the least limit has failed many times. */
 static struct token_model make_model_in_backoff(void)
 {
@@ -216,4 +246,6 @@ TESTS("backend: depth", SAY(backoff_ends_only_with_a_very_different_pace),
       SAY(limit_returns_soon_after_a_pause_has_spoilt_its_trial),
       SAY(pause_does_not_make_a_fast_token_seem_slow),
       SAY(limit_returns_each_time_that_the_token_has_become_slower),
+      SAY(slightly_slower_work_lifts_the_limit_only_for_one_measurement),
+      SAY(failed_limits_cost_a_partly_parallel_token_little),
       SAY(light_load_sets_no_limit_for_a_heavy_one))
