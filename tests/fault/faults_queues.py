@@ -85,15 +85,18 @@ def start_application(*arguments, **options):
 
 
 def call_slow_token(world, dice, orders, words, command=None):
-    """Returns the application's output. In a run with second tokens it uses a key in one."""
+    """Returns the application's output. In a run with resident keys, it uses one of them.
+
+    The key cache of such a run is tiny (owner.py). It would evict a quiet process's own key, and
+    each signature would then take several token calls. So both processes use the same resident
+    key, which stays in the cache because the busy one always has it in use."""
     choose = world.pick("token", dice)
     node = choose()
-    control, key = node.path("shim.conf"), None
-    if world.owner and world.owner.place == "second":
-        control, key = node.path("second/shim.conf"), "resident-ec"
+    place, key = (world.owner.place, "resident-ec") if world.owner else ("own", None)
+    control = node.path("second/shim.conf" if place == "second" else "shim.conf")
 
     with start_application(world.cluster, node, words, command, key) as application:
-        world.begins(node, "token=" + ("second" if key else "own"))
+        world.begins(node, "token=" + place)
         with said(control, orders):
             return application.finish()
 
