@@ -39,6 +39,7 @@ struct process {
 	pid_t pid;               /* 0: not running */
 	bool is_wanted;
 	bool is_restart;         /* the next start was not asked for, and counts in `restarts` */
+	bool is_waiting;         /* its start waits for the workers of its last run */
 	int64_t started_ms;
 	int64_t restart_at_ms;   /* if wanted and not running */
 	int64_t delay_ms;
@@ -63,18 +64,25 @@ struct supervisor {
  * whose workers inherit it. This function returns false while an earlier run holds such a lock, but
  * only for WORKERS_MS: a token's module may have passed the log to a process that never ends.
  * Otherwise it locks `log` for the next run. */
-static bool claim_log(const struct process *process, int log)
+static bool claim_log(struct process *process, int log)
 {
 	bool is_held = flock(log, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-	if (is_held && !deadline_passed(process->wait_until))
+	bool was_waiting = process->is_waiting;
+	process->is_waiting = is_held && !deadline_passed(process->wait_until);
+	if (process->is_waiting) {
+		if (!was_waiting)
+			log_info("dev", "dev node waits for the child processes of its last run name=%s", process->name);
 		return false;
+	}
 
+	if (is_held)
+		log_warn("dev", "dev node starts although a child process of its last run remains name=%s", process->name);
 	flock(log, LOCK_SH | LOCK_NB);
 	return true;
 }
 
 /* Starts a node or the KMIP server. Returns its pid, 0 if it must wait, or -1 after a failure. */
-static pid_t spawn_server(const struct supervisor *supervisor, const struct process *process)
+static pid_t spawn_server(const struct supervisor *supervisor, struct process *process)
 {
 	const struct dev *dev = &supervisor->dev;
 	bool is_kmip = process == &supervisor->processes[KMIP_PLACE];
@@ -97,7 +105,7 @@ static pid_t spawn_server(const struct supervisor *supervisor, const struct proc
 }
 
 /* Returns as spawn_server does. */
-static pid_t spawn_process(const struct supervisor *supervisor, const struct process *process)
+static pid_t spawn_process(const struct supervisor *supervisor, struct process *process)
 {
 	if (process < &supervisor->processes[FIRST_TPM_PLACE])
 		return spawn_server(supervisor, process);
@@ -209,8 +217,10 @@ static void stop_all(struct supervisor *supervisor)
 
 static void start_wanted(struct supervisor *supervisor, struct process *process)
 {
-	if (!process->is_wanted)
+	if (!process->is_wanted) {
 		process->wait_until = deadline_in(WORKERS_MS);
+		process->is_waiting = false;
+	}
 	process->is_wanted = true;
 	process->is_restart = false;
 	process->delay_ms = RESTART_FIRST_MS;
