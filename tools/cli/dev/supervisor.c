@@ -71,12 +71,12 @@ static bool claim_log(struct process *process, int log)
 	process->is_waiting = is_held && !deadline_passed(process->wait_until);
 	if (process->is_waiting) {
 		if (!was_waiting)
-			log_info("dev", "dev node waits for the child processes of its last run name=%s", process->name);
+			log_info("dev", "dev node awaits old child processes name=%s", process->name);
 		return false;
 	}
 
 	if (is_held)
-		log_warn("dev", "dev node starts although a child process of its last run remains name=%s", process->name);
+		log_warn("dev", "dev node starts beside old processes name=%s", process->name);
 	flock(log, LOCK_SH | LOCK_NB);
 	return true;
 }
