@@ -21,7 +21,7 @@ backend_domain_lib = static_library('backend-domain',
 backend_domain_dep = declare_dependency(link_with: backend_domain_lib, include_directories: top, dependencies: backend_token_dep)
 # The applications' keys: made, sealed, loaded and used.
 backend_key_lib = static_library('backend-key',
-  'key/use/control.c', 'key/use/rsa_signature.c', 'key/use/unpad.c', 'key/use/usable.c',
+  'key/use/control.c', 'key/use/unpad.c', 'key/use/usable.c',
   'key/make/generate.c', 'key/held.c', 'key/make/import.c', 'key/use/key_cache.c', 'key/format/key_info.c', 'key/use/key_table.c', 'key/make/learn.c', 'key/use/operate.c', 'key/use/parts.c',
   'key/make/parity.c', 'key/make/peer_value.c', 'key/physical.c', 'key/make/plan.c', 'key/use/preinit.c', 'key/public_key.c', 'key/reseal.c', 'key/format/rsa_parts.c', 'key/seal.c', 'key/trial.c', 'key/unseal.c', 'key/unseal_value.c', 'key/value.c', 'key/wrap.c',
   'key/check_value.c', 'key/make/encapsulate.c', 'key/length.c', 'key/make/made_key.c', 'key/format/pkcs8.c', 'key/make/public_point.c', 'key/format/rfc5649.c', 'key/transfer.c', 'key/wrap_exact.c',

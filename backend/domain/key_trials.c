@@ -2,8 +2,9 @@
 #include "backend/domain/template.h"
 #include "backend/token/unwrap.h"
 #include "common/base/secret.h"
+#include "common/cryptoki/arithmetic/rsa_block.h"
 #include "common/cryptoki/cryptoki3.h"
-#include <openssl/bn.h>
+#include "common/messages/bytes.h"
 
 #define WRAPPED_SIZE_MAX 8192
 #define MODULUS_SIZE_MAX 2048
@@ -109,24 +110,18 @@ enum wrap_result key_try_wrap(const struct trial_session *session, CK_OBJECT_HAN
 static bool encrypt_constant(const CK_ATTRIBUTE *modulus, const CK_ATTRIBUTE *exponent,
                              uint8_t *out)
 {
-	int size = (int)modulus->ulValueLen;
-	memset(out, 1, modulus->ulValueLen);
+	size_t size = modulus->ulValueLen;
+	memset(out, 1, size);
 	out[0] = 0;
 	out[1] = 2;
 	out[size - SECRET_SIZE - 1] = 0;
 
-	BN_CTX *context = BN_CTX_new();
-	BIGNUM *n = BN_bin2bn(modulus->pValue, size, NULL);
-	BIGNUM *e = BN_bin2bn(exponent->pValue, (int)exponent->ulValueLen, NULL);
-	BIGNUM *block = BN_bin2bn(out, size, NULL);
-	bool is_done = context && n && e && block && BN_mod_exp(block, block, e, n, context) &&
-	               BN_bn2binpad(block, out, size) == size;
-
-	BN_free(block);
-	BN_free(e);
-	BN_free(n);
-	BN_CTX_free(context);
-	return is_done;
+	const struct rsa_numbers key = {
+		.modulus = { modulus->pValue, size },
+		.exponent =
+			bytes_skip_zeros((struct bytes){ exponent->pValue, exponent->ulValueLen }),
+	};
+	return rsa_block_raise(key, (struct bytes){ out, size }, out);
 }
 
 /* Returns true if the token unwraps `wrapped` with `mechanism`. The template has all protective

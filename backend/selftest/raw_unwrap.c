@@ -1,9 +1,9 @@
 #include "backend/selftest/raw_unwrap.h"
 #include "backend/key/physical.h"
-#include "backend/key/use/control.h"
 #include "backend/key/wrap.h"
 #include "backend/survey/question/question_keys.h"
 #include "backend/token/answer.h"
+#include "common/cryptoki/arithmetic/rsa_block.h"
 #include "common/messages/bytes.h"
 #include <string.h>
 
@@ -30,7 +30,7 @@ static CK_RV unwrap_known_secret(struct domain *domain, struct key_cache *cache,
 
 	struct id secret = id_random();
 	memcpy(block + size - ID_SIZE, secret.bytes, ID_SIZE);
-	if (!rsa_signature_raise(&attributes, (struct bytes){ block, size }, block))
+	if (!rsa_block_raise(rsa_numbers_of(&attributes), (struct bytes){ block, size }, block))
 		return CKR_OK;
 
 	Craton__Object *object = question_create_template(CKK_AES, ID_SIZE);

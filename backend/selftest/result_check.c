@@ -3,9 +3,9 @@
 #include "backend/key/physical.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/use/operate_private.h"
-#include "backend/selftest/rsa_result.h"
 #include "backend/token/answer.h"
 #include "backend/token/module.h"
+#include "common/cryptoki/arithmetic/rsa_block.h"
 #include "common/cryptoki/mechanism/mechanism_table.h"
 #include "common/cryptoki/key/openssl_key.h"
 #include "common/messages/bytes.h"
@@ -23,7 +23,7 @@
 
 static CK_RV translate_verdict(enum signature_verdict verdict)
 {
-	if (verdict == SIGNATURE_RIGHT)
+	if (verdict == SIGNATURE_RIGHT || verdict == SIGNATURE_OTHER_SALT)
 		return CKR_OK;
 
 	/* Clear OpenSSL's error queue, because this thread's TLS connection uses the same queue. */
@@ -202,7 +202,8 @@ static CK_RV check_rsa_in_software(const struct token_result *result)
 		input = (struct bytes){ digest, (size_t)EVP_MD_get_size(hash) };
 	}
 
-	return translate_verdict(rsa_result_check(&key, result->mechanism, input, result->output));
+	return translate_verdict(
+		rsa_block_check(rsa_numbers_of(&key), result->mechanism, input, result->output));
 }
 
 static CK_RV check_rsa(struct token *token, const struct token_result *result)
@@ -216,14 +217,16 @@ static CK_RV check_rsa(struct token *token, const struct token_result *result)
 	 * faulty RSA signature can reveal the key. */
 	if (result->lacks_input) {
 		struct attribute_list key = object_list(result->key->object);
-		return rsa_result_has_padding(&key, result->output) ? CKR_OK : CKR_DATA_LEN_RANGE;
+		return rsa_block_has_padding(rsa_numbers_of(&key), result->output)
+		               ? CKR_OK
+		               : CKR_DATA_LEN_RANGE;
 	}
 
 	rv = verify_in_token(token, result);
 	if (rv != UNCHECKED)
 		return rv;
 
-	if (rsa_result_is_repeatable(result->mechanism->mechanism))
+	if (rsa_block_is_repeatable(result->mechanism->mechanism))
 		return check_by_repeating(token, result);
 	return check_by_majority(token, result);
 }

@@ -1,6 +1,7 @@
 #include "backend/survey/option.h"
 #include "backend/survey/question/question_private.h"
 #include "common/base/array.h"
+#include "common/cryptoki/arithmetic/mgf.h"
 
 /* The digests (question_answer.meaning) of the EdDSA signatures that the survey's fixed test keys
  * give without a context and without prehashing. If a test with a context or prehashing gives one
@@ -28,7 +29,7 @@ static unsigned list_oaep_options(const Craton__OaepParameter *oaep)
 		options |= OPTION_OAEP_LABEL;
 	if (oaep->hash != CKM_SHA_1)
 		options |= OPTION_OAEP_HASH;
-	if (oaep->mgf != question_mgf_of_hash(oaep->hash))
+	if (oaep->mgf != mgf_of_hash(oaep->hash))
 		options |= OPTION_OAEP_MASK;
 	return options;
 }
@@ -41,7 +42,7 @@ unsigned option_list(const Craton__Mechanism *mechanism)
 	case CRATON__MECHANISM__PARAMETER_RSA_AES:
 		return mechanism->rsa_aes->oaep ? list_oaep_options(mechanism->rsa_aes->oaep) : 0;
 	case CRATON__MECHANISM__PARAMETER_PSS:
-		if (mechanism->pss->mgf == question_mgf_of_hash(mechanism->pss->hash))
+		if (mechanism->pss->mgf == mgf_of_hash(mechanism->pss->hash))
 			return 0;
 		return OPTION_PSS_MASK;
 	case CRATON__MECHANISM__PARAMETER_EDDSA:

@@ -6,6 +6,7 @@
 #include "backend/survey/question/question_keys.h"
 #include "backend/survey/question/question_reference.h"
 #include "backend/token/answer.h"
+#include "common/cryptoki/arithmetic/mgf.h"
 #include "common/cryptoki/mechanism/mechanism.h"
 #include <openssl/err.h>
 #include <stdlib.h>
@@ -65,9 +66,9 @@ static void remove_options(struct option_calls *calls, unsigned options)
 	if (options & OPTION_OAEP_HASH)
 		without->oaep.hash = CKM_SHA_1;
 	if (options & (OPTION_OAEP_HASH | OPTION_OAEP_MASK))
-		without->oaep.mgf = question_mgf_of_hash(without->oaep.hash);
+		without->oaep.mgf = mgf_of_hash(without->oaep.hash);
 	if (options & OPTION_PSS_MASK)
-		without->parameter.pss.mgf = question_mgf_of_hash(without->parameter.pss.hash);
+		without->parameter.pss.mgf = mgf_of_hash(without->parameter.pss.hash);
 
 	/* The call `without` gets neither an EdDSA context nor prehashing, because OpenSSL 3.0 has
 	 * to compute or check it, and supports neither. The call `with` keeps only the option under

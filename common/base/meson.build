@@ -1,6 +1,6 @@
 base_lib = static_library('base',
   'text/armour.c', 'text/blank.c', 'array.c', 'buf.c', 'text/format.c', 'clock.c', 'crypto/crypto_policy.c', 'crypto/digest.c', 'err.c', 'escape.c', 'file.c', 'file_stamp.c', 'crypto/fingerprint.c', 'id.c',
-  'crypto/join_code.c', 'crypto/rsa_encrypt.c', 'terminal/last_error.c', 'terminal/output.c', 'process_id.c', 'terminal/progress.c', 'terminal/prompt.c', 'text/quantity.c', 'routine.c', 'secret.c', 'secret_text.c', 'text/shell_word.c', 'wait.c',
+  'crypto/join_code.c', 'terminal/last_error.c', 'terminal/output.c', 'process_id.c', 'terminal/progress.c', 'terminal/prompt.c', 'text/quantity.c', 'routine.c', 'secret.c', 'secret_text.c', 'text/shell_word.c', 'wait.c',
   'config/config.c', 'config/config_edit.c', 'config/config_line.c', 'config/config_pipe.c', 'config/config_section.c', 'config/config_trim.c', 'config/config_value.c',
   'log/log.c', 'log/log_history.c', 'log/log_text.c', 'log/reminder.c', 'log/report.c',
   'state/disk_budget.c', 'state/state_access.c', 'state/state_folder.c', 'state/state_next.c', 'state/state_record.c', 'state/unconverted.c',

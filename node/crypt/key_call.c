@@ -4,6 +4,7 @@
 #include "backend/selftest/algorithm.h"
 #include "backend/survey/question/question_answers.h"
 #include "backend/token/answer.h"
+#include "common/cryptoki/arithmetic/rsa_block.h"
 #include "node/crypt/resident_use.h"
 #include "node/proof/proof.h"
 
@@ -172,11 +173,13 @@ static bool is_known_verdict(const struct context *context, const struct key_cal
 static bool is_rsa_signature_wrong(const struct key_call *call)
 {
 	if (call->use == CKF_VERIFY_RECOVER)
-		return rsa_signature_is_wrong(&call->key, call->row.type, NULL, call->data);
+		return rsa_block_is_wrong(rsa_numbers_of(&call->key), call->row.type, NULL,
+		                          call->data);
 
 	bool has_data = call->data.data || !call->data.size;
 	return call->use == CKF_VERIFY && has_data &&
-	       rsa_signature_is_wrong(&call->key, call->row.type, &call->data, call->signature);
+	       rsa_block_is_wrong(rsa_numbers_of(&call->key), call->row.type, &call->data,
+	                          call->signature);
 }
 
 /* Returns true if the token refuses even to begin the verification or decryption. Its error then

@@ -1,5 +1,7 @@
 #include "node/crypt/public_copy.h"
-#include "backend/survey/question/question_reference.h"
+#include "common/cryptoki/arithmetic/mgf.h"
+#include "common/cryptoki/arithmetic/rsa_block.h"
+#include "common/cryptoki/arithmetic/rsa_padding.h"
 #include "common/cryptoki/key/key_state.h"
 #include "common/cryptoki/key/openssl_key.h"
 #include "node/crypt/crypt.h"
@@ -10,7 +12,6 @@
 #include "node/resident/differences.h"
 #include <openssl/err.h>
 #include <openssl/evp.h>
-#include <openssl/rsa.h>
 
 static bool has_second_token(struct node *node)
 {
@@ -37,18 +38,15 @@ bool public_copy_may_serve(const struct context *context, const struct key_call 
 
 /* ---- The operations */
 
-static CK_RV encrypt_oaep(const struct key_call *call, const struct fixed_key *key, struct buf *out)
+static CK_RV encrypt_oaep(const struct key_call *call, const CK_MECHANISM *mechanism, EVP_PKEY *key,
+                          struct buf *out)
 {
-	const struct question_input input = { .row = call->row, .oaep = *call->wire->oaep };
-	struct blob text = { 0 }, encrypted;
-
-	bool is_done = blob_add(&text, call->data.data, call->data.size) &&
-	               reference_encrypt(&input, key, &text, &encrypted);
-	secret_wipe(&text, sizeof text);
-	if (!is_done)
+	uint8_t ciphertext[RSA_BLOCK_SIZE_MAX];
+	size_t size = sizeof ciphertext;
+	if (!rsa_padding_encrypt(key, mechanism, call->data, ciphertext, &size))
 		return CKR_MECHANISM_PARAM_INVALID;
 
-	buf_add(out, encrypted.data, encrypted.size);
+	buf_add(out, ciphertext, size);
 	return CKR_OK;
 }
 
@@ -56,7 +54,7 @@ static bool is_pss_sound(const struct key_call *call)
 {
 	const Craton__PssParameter *pss = call->wire->pss;
 	const struct hash_facts *hash = hash_facts((CK_MECHANISM_TYPE)pss->hash);
-	if (!hash || !hash_facts(question_hash_of_mgf(pss->mgf)))
+	if (!hash || !hash_facts(mgf_get_hash(pss->mgf)))
 		return false;
 	if (call->row.facts->hash && call->row.facts->hash != hash->type)
 		return false;
@@ -66,72 +64,54 @@ static bool is_pss_sound(const struct key_call *call)
 	return pss->salt_size <= modulus_size && pss->salt_size + hash->size + 2 <= modulus_size;
 }
 
-static bool take_digest(const struct key_call *call, struct blob *out)
+static CK_RV verify_pss(const struct key_call *call, const CK_MECHANISM *mechanism, EVP_PKEY *key)
 {
-	const struct hash_facts *hash = hash_facts(call->row.facts->hash);
-	if (!hash)
-		return blob_add(out, call->data.data, call->data.size);
-	return EVP_Q_digest(digest_context(), hash->name, NULL, call->data.data, call->data.size,
-	                    out->data, &out->size) == 1;
-}
-
-static CK_RV verify_pss(const struct key_call *call, const struct fixed_key *key)
-{
-	struct question_input input = { .row = mechanism_find(CKM_RSA_PKCS_PSS),
-		                        .mechanism = *call->wire };
-	struct blob signature = { 0 };
-	if (call->signature.size != key_modulus_size(&call->key) ||
-	    !blob_add(&signature, call->signature.data, call->signature.size))
+	uint8_t space[SIGNATURE_DIGEST_SIZE_MAX];
+	struct bytes digest;
+	if (call->signature.size != key_modulus_size(&call->key))
 		return CKR_SIGNATURE_LEN_RANGE;
-	if (!take_digest(call, &input.data))
+	if (!signature_hash_data(call->row.type, call->data, space, &digest))
 		return CKR_MECHANISM_PARAM_INVALID;
 
-	enum verdict verdict = reference_check_signature(&input, key, &signature);
-	if (verdict == VERDICT_NONE)
+	enum signature_verdict verdict = signature_verify_digest(key, 0, mechanism->pParameter,
+	                                                         digest, call->signature);
+	if (verdict == SIGNATURE_UNCHECKED)
 		return CKR_MECHANISM_PARAM_INVALID;
-	return verdict == VERDICT_RIGHT ? CKR_OK : CKR_SIGNATURE_INVALID;
+	return verdict == SIGNATURE_RIGHT ? CKR_OK : CKR_SIGNATURE_INVALID;
 }
 
-static CK_RV recover_data(const struct key_call *call, const struct fixed_key *key, struct buf *out)
+static CK_RV recover_data(const struct key_call *call, struct buf *out)
 {
-	int padding = call->row.type == CKM_RSA_PKCS ? RSA_PKCS1_PADDING : RSA_NO_PADDING;
-	struct blob data = { .size = sizeof data.data };
-	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), key->pair, NULL);
+	uint8_t block[RSA_BLOCK_SIZE_MAX];
+	struct bytes data;
+	enum signature_verdict verdict = rsa_block_recover(
+		rsa_numbers_of(&call->key), call->row.type, call->data, block, &data);
+	if (verdict == SIGNATURE_UNCHECKED)
+		return CKR_KEY_SIZE_RANGE;
+	if (verdict != SIGNATURE_RIGHT)
+		return CKR_SIGNATURE_INVALID;
 
-	CK_RV rv = CKR_OK;
-	if (!context || EVP_PKEY_verify_recover_init(context) != 1 ||
-	    EVP_PKEY_CTX_set_rsa_padding(context, padding) != 1)
-		rv = CKR_MECHANISM_INVALID;
-	else if (EVP_PKEY_verify_recover(context, data.data, &data.size, call->data.data,
-	                                 call->data.size) != 1)
-		rv = CKR_SIGNATURE_INVALID;
-	else
-		buf_add(out, data.data, data.size);
-
-	EVP_PKEY_CTX_free(context);
-	return rv;
+	buf_add(out, data.data, data.size);
+	return CKR_OK;
 }
 
-static CK_RV perform_call(const struct key_call *call, struct buf *out)
+static CK_RV perform_call(const struct key_call *call, const CK_MECHANISM *mechanism,
+                          struct buf *out)
 {
-	const struct fixed_key key = {
-		.type = CKK_RSA,
-		.shared_parts = call->key,
-		.pair = openssl_key_from_parts(&call->key),
-	};
+	if (call->use == CKF_VERIFY_RECOVER)
+		return recover_data(call, out);
 
+	EVP_PKEY *key = openssl_key_from_parts(&call->key);
 	CK_RV rv;
-	if (!key.pair || key_modulus_size(&call->key) > BLOB_SIZE_MAX)
+	if (!key || key_modulus_size(&call->key) > RSA_BLOCK_SIZE_MAX)
 		rv = CKR_KEY_SIZE_RANGE;
 	else if (call->use == CKF_ENCRYPT)
-		rv = encrypt_oaep(call, &key, out);
-	else if (call->use == CKF_VERIFY)
-		rv = verify_pss(call, &key);
+		rv = encrypt_oaep(call, mechanism, key, out);
 	else
-		rv = recover_data(call, &key, out);
+		rv = verify_pss(call, mechanism, key);
 
 	/* OpenSSL's error queue is cleared, because the thread's TLS connection reads it too. */
-	EVP_PKEY_free(key.pair);
+	EVP_PKEY_free(key);
 	ERR_clear_error();
 	return rv;
 }
@@ -220,5 +200,5 @@ CK_RV public_copy_serve(struct context *context, const struct key_call *call,
 		rv = check_opening(context, call, mechanism, &private_id, refusal);
 	if (rv != CKR_OK || call->is_unfinished)
 		return rv;
-	return perform_call(call, out);
+	return perform_call(call, mechanism, out);
 }

@@ -1,6 +1,6 @@
 #include "node/crypt/resident_use.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/key/signature_check.h"
+#include "common/cryptoki/arithmetic/signature_check.h"
 #include "node/crypt/crypt.h"
 #include "node/health/health.h"
 #include "node/holders.h"

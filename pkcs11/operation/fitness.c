@@ -1,3 +1,4 @@
+#include "common/cryptoki/arithmetic/mgf.h"
 #include "pkcs11/operation/operations.h"
 #include "pkcs11/session/request.h"
 #include "common/base/array.h"
@@ -84,18 +85,6 @@ static bool is_size_in_doubt(const struct operation *operation, const struct off
 	       (size < offered->info.ulMinKeySize || size > offered->info.ulMaxKeySize);
 }
 
-static bool has_usual_mask(const Craton__PssParameter *pss)
-{
-	static const CK_MECHANISM_TYPE hashes[] = {
-		[CKG_MGF1_SHA1] = CKM_SHA_1,        [CKG_MGF1_SHA224] = CKM_SHA224,
-		[CKG_MGF1_SHA256] = CKM_SHA256,     [CKG_MGF1_SHA384] = CKM_SHA384,
-		[CKG_MGF1_SHA512] = CKM_SHA512,     [CKG_MGF1_SHA3_224] = CKM_SHA3_224,
-		[CKG_MGF1_SHA3_256] = CKM_SHA3_256, [CKG_MGF1_SHA3_384] = CKM_SHA3_384,
-		[CKG_MGF1_SHA3_512] = CKM_SHA3_512,
-	};
-	return pss->mgf < COUNT(hashes) && hashes[pss->mgf] == pss->hash;
-}
-
 /* Parameters that every token obeys need no check: OAEP with SHA-1 and no label, PSS with MGF1 of
  * the signed hash, GCM with a whole tag and an IV of 12 bytes, and signatures without a context or
  * prehashing. */
@@ -106,7 +95,7 @@ static bool is_parameter_in_doubt(const Craton__Mechanism *mechanism)
 		return mechanism->oaep->hash != CKM_SHA_1 ||
 		       mechanism->oaep->mgf != CKG_MGF1_SHA1 || mechanism->oaep->label.len;
 	case CRATON__MECHANISM__PARAMETER_PSS:
-		return !has_usual_mask(mechanism->pss);
+		return mechanism->pss->mgf != mgf_of_hash(mechanism->pss->hash);
 	case CRATON__MECHANISM__PARAMETER_EDDSA:
 		return mechanism->eddsa->prehashed || mechanism->eddsa->context.len;
 	case CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT:

@@ -28,16 +28,3 @@ struct control_result control_run(struct token *token, CK_FLAGS use);
 
 /* Runs known_mac_fails on a token that is open and suspended. */
 bool control_finds_wrong_mac(struct token *token);
-
-/* Checks an RSA signature in software, after the token has failed without saying that the signature
- * is wrong. Returns true only if the public key in `key` proves it wrong (RFC 8017, 8.2.2 and 9.2).
- * A result of false never means that the signature is valid.
- *
- * The result is false unless `type` is CKM_RSA_PKCS or CKM_RSA_X_509. `data` is NULL for
- * C_VerifyRecover, and only the padding is checked then. */
-bool rsa_signature_is_wrong(const struct attribute_list *key, CK_MECHANISM_TYPE type,
-                            const struct bytes *data, struct bytes signature);
-
-/* Applies the public RSA operation of `key` to `signature`, and writes as many bytes to `out`.
- * Returns false if the key shows no public exponent of at most 64 bits, or memory runs out. */
-bool rsa_signature_raise(const struct attribute_list *key, struct bytes signature, uint8_t *out);

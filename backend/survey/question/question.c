@@ -66,24 +66,23 @@ uint64_t question_with_mechanism(uint64_t id, CK_MECHANISM_TYPE mechanism)
 		ROW(5, "SHA512", SHA512, SHA512), ROW(6, "SHA3-224", SHA3_224, SHA3_224), \
 		ROW(7, "SHA3-256", SHA3_256, SHA3_256), ROW(8, "SHA3-384", SHA3_384, SHA3_384), \
 		ROW(9, "SHA3-512", SHA3_512, SHA3_512)
-#define AS_HASH(number, name, hash, short_name) \
-	{ number, name, CKM_##hash, CKM_##hash, CKG_MGF1_##short_name }
+#define AS_HASH(number, name, hash, short_name) { number, name, CKM_##hash, CKM_##hash }
 #define AS_HMAC(number, name, hash, short_name) \
-	{ number, "HMAC-" name, CKM_##hash##_HMAC, CKM_##hash, 0 }
+	{ number, "HMAC-" name, CKM_##hash##_HMAC, CKM_##hash }
 #define AS_X963(number, name, hash, short_name) \
-	{ 1 + (number), "KDF-" name, CKD_##short_name##_KDF, CKM_##hash, 0 }
+	{ 1 + (number), "KDF-" name, CKD_##short_name##_KDF, CKM_##hash }
 #define AS_SP800(number, name, hash, short_name) \
-	{ 10 + (number), "KDF-SP800-" name, CKD_##short_name##_KDF_SP800, CKM_##hash, 0 }
+	{ 10 + (number), "KDF-SP800-" name, CKD_##short_name##_KDF_SP800, CKM_##hash }
 
-static const struct question_variant no_variants[] = { { 0, NULL, 0, 0, 0 } };
+static const struct question_variant no_variants[] = { { 0, NULL, 0, 0 } };
 static const struct question_variant hashes[] = { HASHES(AS_HASH) };
 static const struct question_variant functions[] = { HASHES(AS_HMAC),
-	                                             { 10, "CMAC-AES", CKM_AES_CMAC, 0, 0 } };
-static const struct question_variant kdfs[] = { { 1, NULL, CKD_NULL, 0, 0 },
+	                                             { 10, "CMAC-AES", CKM_AES_CMAC, 0 } };
+static const struct question_variant kdfs[] = { { 1, NULL, CKD_NULL, 0 },
 	                                        HASHES(AS_X963),
 	                                        HASHES(AS_SP800) };
 
-#define PREHASH(number, name, hash) { number, name, CKM_##hash, CKM_##hash, 0 }
+#define PREHASH(number, name, hash) { number, name, CKM_##hash, CKM_##hash }
 /* The hashes for pre-hash ML-DSA and SLH-DSA. The first entry is the one with which most tests are
  * made. That is SHA-512, because it is strong enough for every parameter set. */
 static const struct question_variant prehashes[] = {
@@ -148,22 +147,6 @@ const struct question_variant *question_find_variant(struct mechanism_row row, u
 		if (variants[i].number == number)
 			return &variants[i];
 	return NULL;
-}
-
-CK_ULONG question_mgf_of_hash(CK_MECHANISM_TYPE hash)
-{
-	for (size_t i = 0; i < COUNT(hashes); i++)
-		if (hashes[i].hash == hash)
-			return hashes[i].mgf;
-	return 0;
-}
-
-CK_MECHANISM_TYPE question_hash_of_mgf(CK_ULONG mgf)
-{
-	for (size_t i = 0; i < COUNT(hashes); i++)
-		if (hashes[i].mgf == mgf)
-			return hashes[i].hash;
-	return 0;
 }
 
 /* ---- keys */

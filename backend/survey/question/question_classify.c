@@ -3,6 +3,7 @@
  * each way in which that part differs from a typical call, such as a short IV. question_classify
  * drops the cases that the survey does not test for the mechanism. */
 #include "backend/survey/question/question_private.h"
+#include "common/cryptoki/arithmetic/mgf.h"
 #include "common/cryptoki/key/curve.h"
 #include <string.h>
 
@@ -114,7 +115,7 @@ static uint64_t classify_tag(uint64_t size, uint64_t whole, uint64_t tiny_below)
 
 static uint64_t classify_oaep(const Craton__OaepParameter *oaep)
 {
-	return oaep ? WHEN(oaep->mgf != question_mgf_of_hash(oaep->hash), OTHER_MGF) |
+	return oaep ? WHEN(oaep->mgf != mgf_of_hash(oaep->hash), OTHER_MGF) |
 	                       WHEN(oaep->label.len, LABEL)
 	            : 0;
 }
@@ -123,7 +124,7 @@ static uint64_t classify_pss(const Craton__PssParameter *pss)
 {
 	const struct hash_facts *hash = hash_facts(pss->hash);
 	uint64_t salt = pss->salt_size, usual = hash ? hash->size : salt;
-	return WHEN(pss->mgf != question_mgf_of_hash(pss->hash), OTHER_MGF) | WHEN(!salt, NO_SALT) |
+	return WHEN(pss->mgf != mgf_of_hash(pss->hash), OTHER_MGF) | WHEN(!salt, NO_SALT) |
 	       WHEN(salt && salt < usual, SHORT_SALT) | WHEN(salt > usual, LONG_SALT);
 }
 

@@ -1,4 +1,5 @@
 #include "backend/survey/question/question_input.h"
+#include "common/cryptoki/arithmetic/mgf.h"
 #include <string.h>
 
 /* The default size in bytes of a test call's data. It is a whole number of blocks for every
@@ -183,7 +184,7 @@ static CK_ULONG choose_mgf(const struct question_input *input, CK_MECHANISM_TYPE
 {
 	if (is_case(input, CASE_OTHER_MGF))
 		return hash == CKM_SHA_1 ? CKG_MGF1_SHA256 : CKG_MGF1_SHA1;
-	return question_mgf_of_hash(hash);
+	return mgf_of_hash(hash);
 }
 
 static void set_raw(struct question_input *input, ProtobufCBinaryData raw)

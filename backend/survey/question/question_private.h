@@ -22,9 +22,6 @@ struct question_variant {
 
 	/* The hash that this variant uses, or 0 if it uses none. */
 	CK_MECHANISM_TYPE hash;
-
-	/* The CKG_MGF1_ constant that belongs to the hash, if the variant is a hash. */
-	CK_ULONG mgf;
 };
 
 /* Returns the static list of variants (hashes or KDFs) with which the mechanism is tested, and sets
@@ -37,12 +34,6 @@ uint8_t question_usual_variant(struct mechanism_row row);
 /* Returns the mechanism's variant with this `number`, or NULL if the survey tests no such
  * variant. */
 const struct question_variant *question_find_variant(struct mechanism_row row, uint8_t number);
-
-/* Returns the CKG_MGF1_ constant for `hash`, or 0 if there is none. */
-CK_ULONG question_mgf_of_hash(CK_MECHANISM_TYPE hash);
-
-/* Returns the hash that the CKG_MGF1_ constant `mgf` uses, or 0 if `mgf` is unknown. */
-CK_MECHANISM_TYPE question_hash_of_mgf(CK_ULONG mgf);
 
 /* ---- Keys (question.c) */
 

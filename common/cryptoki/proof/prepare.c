@@ -1,7 +1,8 @@
 /* Chooses the parameter and the test value of a proof's call. */
 #include "common/base/array.h"
-#include "common/base/crypto/rsa_encrypt.h"
 #include "common/base/id.h"
+#include "common/cryptoki/arithmetic/mgf.h"
+#include "common/cryptoki/arithmetic/rsa_padding.h"
 #include "common/cryptoki/key/curve.h"
 #include "common/cryptoki/mechanism/mechanism_form.h"
 #include "common/cryptoki/key/openssl_key.h"
@@ -65,13 +66,19 @@ static void make_signing_input(const struct proof_method *method, struct proof_c
 static bool make_rsa_ciphertext(const struct proof_method *method, EVP_PKEY *public_key,
                                 struct proof_call *call)
 {
-	const char *hash = method->hash ? hash_facts(method->hash)->name : NULL;
+	CK_RSA_PKCS_OAEP_PARAMS oaep = { method->hash, mgf_of_hash(method->hash),
+		                         CKZ_DATA_SPECIFIED, NULL, 0 };
+	CK_MECHANISM padding = { CKM_RSA_PKCS, NULL, 0 };
+	if (method->hash)
+		padding = (CK_MECHANISM){ CKM_RSA_PKCS_OAEP, &oaep, sizeof oaep };
+
 	memcpy(call->expected, call->input, PROOF_SEED_SIZE);
 	call->expected_size = PROOF_SEED_SIZE;
 
 	call->input_size = sizeof call->input;
-	return rsa_encrypt_text(public_key, hash, (struct bytes){ call->expected, PROOF_SEED_SIZE },
-	                        call->input, &call->input_size);
+	return rsa_padding_encrypt(public_key, &padding,
+	                           (struct bytes){ call->expected, PROOF_SEED_SIZE }, call->input,
+	                           &call->input_size);
 }
 
 /* A token need not reveal a key that it has unwrapped, so that key is known by what it encrypts. */
@@ -163,20 +170,6 @@ static void set_parameter(struct proof_call *call, const void *parameter, size_t
 	call->mechanism.ulParameterLen = size;
 }
 
-/* Returns 0 if MGF1 is not used with this hash. */
-static CK_ULONG find_mgf(CK_MECHANISM_TYPE hash)
-{
-	static const CK_ULONG pairs[][2] = {
-		{ CKM_SHA_1, CKG_MGF1_SHA1 },    { CKM_SHA224, CKG_MGF1_SHA224 },
-		{ CKM_SHA256, CKG_MGF1_SHA256 }, { CKM_SHA384, CKG_MGF1_SHA384 },
-		{ CKM_SHA512, CKG_MGF1_SHA512 },
-	};
-	for (size_t i = 0; i < COUNT(pairs); i++)
-		if (pairs[i][0] == hash)
-			return pairs[i][1];
-	return 0;
-}
-
 static bool choose_pss(const struct proof_method *method, const struct mechanism_facts *facts,
                        struct proof_call *call)
 {
@@ -184,7 +177,7 @@ static bool choose_pss(const struct proof_method *method, const struct mechanism
 	if (!hash)
 		hash = CKM_SHA256;
 
-	call->parameter.pss = (CK_RSA_PKCS_PSS_PARAMS){ hash, find_mgf(hash),
+	call->parameter.pss = (CK_RSA_PKCS_PSS_PARAMS){ hash, mgf_of_hash(hash),
 		                                        hash_facts(hash)->size };
 	set_parameter(call, &call->parameter, sizeof call->parameter.pss);
 	return call->parameter.pss.mgf != 0;
@@ -214,7 +207,7 @@ static bool choose_parameter(const struct proof_method *method, struct proof_cal
 		return choose_pss(method, row.facts, call);
 	case FORM_OAEP:
 		call->parameter.oaep = (CK_RSA_PKCS_OAEP_PARAMS){ method->hash,
-			                                          find_mgf(method->hash),
+			                                          mgf_of_hash(method->hash),
 			                                          CKZ_DATA_SPECIFIED, NULL, 0 };
 		set_parameter(call, &call->parameter, sizeof call->parameter.oaep);
 		return true;

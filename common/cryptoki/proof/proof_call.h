@@ -10,8 +10,8 @@
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/secret.h"
+#include "common/cryptoki/arithmetic/signature_check.h"
 #include "common/cryptoki/mechanism/mechanism_table.h"
-#include "common/cryptoki/key/signature_check.h"
 
 /* Sizes in bytes. The longest input is a ciphertext of RSA-16384, and the longest shared secret is
  * that of a curve with 571 bits. A shorter output than the minimum could be equal by chance. */

@@ -1,5 +1,5 @@
 /* With the exponent 1, a signature is its own encoded block. */
-#include "backend/key/use/control.h"
+#include "common/cryptoki/arithmetic/rsa_block.h"
 #include "tests/check.h"
 #include <string.h>
 
@@ -24,9 +24,9 @@ static bool is_wrong(CK_MECHANISM_TYPE type, const char *text)
 	memset(modulus, 0xf1, sizeof modulus);
 	CHECK_EQUAL(attribute_list_set(&key, CKA_MODULUS, modulus, sizeof modulus), ERR_OK);
 	CHECK_EQUAL(attribute_list_set(&key, CKA_PUBLIC_EXPONENT, "\1", 1), ERR_OK);
-	bool result = rsa_signature_is_wrong(&key, type,
-	                                     text ? &(struct bytes){ text, strlen(text) } : NULL,
-	                                     (struct bytes){ block, sizeof block });
+	bool result = rsa_block_is_wrong(rsa_numbers_of(&key), type,
+	                                 text ? &(struct bytes){ text, strlen(text) } : NULL,
+	                                 (struct bytes){ block, sizeof block });
 	attribute_list_finish(&key);
 	return result;
 }

@@ -1,5 +1,5 @@
 /* The check of a resident key's signatures, against signatures that OpenSSL makes. */
-#include "common/cryptoki/key/signature_check.h"
+#include "common/cryptoki/arithmetic/signature_check.h"
 #include "tests/check.h"
 #include <openssl/ec.h>
 #include <openssl/evp.h>

@@ -1,5 +1,5 @@
 /* The parts of a token's checks that need no token. */
-#include "backend/selftest/rsa_result.h"
+#include "common/cryptoki/arithmetic/rsa_block.h"
 #include "backend/selftest/test_record.h"
 #include "backend/survey/question/question_fixed.h"
 #include "node/health/test_schedule.h"
@@ -36,14 +36,15 @@ static void sign_digest(int padding, int salt_size)
 static enum signature_verdict check_as(CK_MECHANISM_TYPE type)
 {
 	CK_RSA_PKCS_PSS_PARAMS pss = { CKM_SHA3_256, CKG_MGF1_SHA1, 0 };
-	return rsa_result_check(&key.shared_parts, &(CK_MECHANISM){ type, &pss, sizeof pss },
-	                        (struct bytes){ digest, sizeof digest },
-	                        (struct bytes){ signature, sizeof signature });
+	return rsa_block_check(rsa_numbers_of(&key.shared_parts),
+	                       &(CK_MECHANISM){ type, &pss, sizeof pss },
+	                       (struct bytes){ digest, sizeof digest },
+	                       (struct bytes){ signature, sizeof signature });
 }
 
-static void check_flips_are_noticed(CK_MECHANISM_TYPE type)
+static void check_flips_are_noticed(CK_MECHANISM_TYPE type, enum signature_verdict sound)
 {
-	CHECK_EQUAL(check_as(type), SIGNATURE_RIGHT);
+	CHECK_EQUAL(check_as(type), sound);
 	for (size_t i = 0; i < sizeof signature; i++) {
 		signature[i] ^= 0x10;
 		CHECK_EQUAL(check_as(type), SIGNATURE_WRONG);
@@ -57,11 +58,11 @@ static void check_flips_are_noticed(CK_MECHANISM_TYPE type)
 static void flipped_bit_fails_each_rsa_padding(void)
 {
 	sign_digest(RSA_PKCS1_PADDING, 0);
-	check_flips_are_noticed(CKM_SHA3_256_RSA_PKCS);
+	check_flips_are_noticed(CKM_SHA3_256_RSA_PKCS, SIGNATURE_RIGHT);
 	sign_digest(RSA_PKCS1_PSS_PADDING, 0);
-	check_flips_are_noticed(CKM_RSA_PKCS_PSS);
+	check_flips_are_noticed(CKM_RSA_PKCS_PSS, SIGNATURE_RIGHT);
 	sign_digest(RSA_PKCS1_PSS_PADDING, RSA_PSS_SALTLEN_MAX);
-	check_flips_are_noticed(CKM_SHA3_256_RSA_PKCS_PSS);
+	check_flips_are_noticed(CKM_SHA3_256_RSA_PKCS_PSS, SIGNATURE_OTHER_SALT);
 }
 
 static void key_without_exponent_signs_and_reveals_no_prime(void)
@@ -88,10 +89,10 @@ static void signature_of_unknown_input_needs_its_padding(void)
 	for (uint8_t i = 0; i < 8; i++) {
 		digest[0] = i;
 		sign_digest(i ? RSA_X931_PADDING : RSA_PKCS1_PADDING, 0);
-		CU_ASSERT(rsa_result_has_padding(&key.shared_parts, result));
+		CU_ASSERT(rsa_block_has_padding(rsa_numbers_of(&key.shared_parts), result));
 
 		signature[100] ^= 1;
-		CU_ASSERT_FALSE(rsa_result_has_padding(&key.shared_parts, result));
+		CU_ASSERT_FALSE(rsa_block_has_padding(rsa_numbers_of(&key.shared_parts), result));
 	}
 }
 

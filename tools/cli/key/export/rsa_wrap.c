@@ -1,5 +1,5 @@
 #include "tools/cli/key/export/rsa_wrap.h"
-#include "common/base/crypto/rsa_encrypt.h"
+#include "common/cryptoki/arithmetic/rsa_padding.h"
 #include "common/cryptoki/key/openssl_key.h"
 #include "common/base/id.h"
 #include "tools/cli/key/transfer/other_token.h"
@@ -55,7 +55,9 @@ static enum err encrypt_on_host(const struct rsa_wrap_request *request, struct b
 	                                  recipient->exponent_size) == ERR_OK;
 
 	EVP_PKEY *public_key = is_done ? openssl_key_from_parts(&key) : NULL;
-	is_done = rsa_encrypt_text(public_key, request->hash->name, value, out, &result->size);
+	CK_RSA_PKCS_OAEP_PARAMS oaep = request->hash->parameter;
+	const CK_MECHANISM padding = { CKM_RSA_PKCS_OAEP, &oaep, sizeof oaep };
+	is_done = rsa_padding_encrypt(public_key, &padding, value, out, &result->size);
 
 	EVP_PKEY_free(public_key);
 	attribute_list_finish(&key);

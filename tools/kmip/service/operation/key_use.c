@@ -140,22 +140,16 @@ enum reason key_use_check_pair_algorithm(struct batch_item *call, struct ttlv pa
 /* Returns false also if the host's policy forbids the hash. */
 static bool find_hash(int64_t number, struct use_hash *out)
 {
-	static const struct {
-		CK_MECHANISM_TYPE type;
-		CK_ULONG mask_generator;
-	} hashes[] = {
-		[HASHING_SHA1] = { CKM_SHA_1, CKG_MGF1_SHA1 },
-		[HASHING_SHA224] = { CKM_SHA224, CKG_MGF1_SHA224 },
-		[HASHING_SHA256] = { CKM_SHA256, CKG_MGF1_SHA256 },
-		[HASHING_SHA384] = { CKM_SHA384, CKG_MGF1_SHA384 },
-		[HASHING_SHA512] = { CKM_SHA512, CKG_MGF1_SHA512 },
+	static const CK_MECHANISM_TYPE hashes[] = {
+		[HASHING_SHA1] = CKM_SHA_1,    [HASHING_SHA224] = CKM_SHA224,
+		[HASHING_SHA256] = CKM_SHA256, [HASHING_SHA384] = CKM_SHA384,
+		[HASHING_SHA512] = CKM_SHA512,
 	};
 	if (number < HASHING_SHA1 || number > HASHING_SHA512)
 		return false;
 
-	out->facts = hash_facts(hashes[number].type);
+	out->facts = hash_facts(hashes[number]);
 	out->algorithm = digest_algorithm(out->facts->name);
-	out->mask_generator = hashes[number].mask_generator;
 	return out->algorithm != NULL;
 }
 

@@ -20,9 +20,6 @@ enum padding_method {
 struct use_hash {
 	const struct hash_facts *facts;
 	const EVP_MD *algorithm;
-
-	/* The CKG_ constant for MGF1 with this hash. */
-	CK_ULONG mask_generator;
 };
 
 /* Reads the key of the request into `key`, and checks that its type, usage mask, state and dates

@@ -2,9 +2,10 @@
 #define OPENSSL_SUPPRESS_DEPRECATED
 
 #include "tools/kmip/service/operation/rsa_cipher.h"
+#include "common/cryptoki/arithmetic/mgf.h"
+#include "common/cryptoki/arithmetic/rsa_padding.h"
 #include "tools/kmip/service/operation/key_use.h"
 #include "tools/kmip/service/object/pair_object.h"
-#include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/rsa.h>
@@ -50,26 +51,15 @@ static enum reason choose_padding(struct batch_item *call, struct ttlv parameter
 	return key_use_choose_hashes(call, parameters, hash, &job->hash, &job->mask_hash);
 }
 
-/* ---- Encrypt */
-
-static bool begin_encryption(EVP_PKEY_CTX *context, const struct rsa_job *job)
+static CK_RSA_PKCS_OAEP_PARAMS describe_oaep(const struct rsa_job *job)
 {
-	if (EVP_PKEY_encrypt_init(context) != 1)
-		return false;
-	if (!job->is_oaep)
-		return EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_PADDING) == 1;
-
-	OSSL_PARAM label[] = {
-		OSSL_PARAM_octet_string(OSSL_ASYM_CIPHER_PARAM_OAEP_LABEL, (void *)job->label.data,
-		                        job->label.size),
-		OSSL_PARAM_END,
-	};
-
-	return EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_OAEP_PADDING) == 1 &&
-	       EVP_PKEY_CTX_set_rsa_oaep_md_name(context, job->hash.facts->name, NULL) == 1 &&
-	       EVP_PKEY_CTX_set_rsa_mgf1_md_name(context, job->mask_hash.facts->name, NULL) == 1 &&
-	       (!job->label.size || EVP_PKEY_CTX_set_params(context, label) == 1);
+	return (CK_RSA_PKCS_OAEP_PARAMS){ job->hash.facts->type,
+		                          mgf_of_hash(job->mask_hash.facts->type),
+		                          CKZ_DATA_SPECIFIED, (void *)job->label.data,
+		                          job->label.size };
 }
+
+/* ---- Encrypt */
 
 static enum reason apply_public_key(struct batch_item *call, EVP_PKEY *key, struct rsa_job *job)
 {
@@ -80,14 +70,15 @@ static enum reason apply_public_key(struct batch_item *call, EVP_PKEY *key, stru
 		return call_fail(call, REASON_CRYPTOGRAPHIC_FAILURE,
 		                 "the data is too long for this RSA key and padding");
 
-	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), key, NULL);
-	job->output_size = sizeof job->output;
-	bool is_done = context && begin_encryption(context, job) &&
-	               EVP_PKEY_encrypt(context, job->output, &job->output_size, job->input.data,
-	                                job->input.size) == 1;
-	EVP_PKEY_CTX_free(context);
+	CK_MECHANISM mechanism = { .mechanism = CKM_RSA_PKCS };
+	CK_RSA_PKCS_OAEP_PARAMS oaep;
+	if (job->is_oaep) {
+		oaep = describe_oaep(job);
+		mechanism = (CK_MECHANISM){ CKM_RSA_PKCS_OAEP, &oaep, sizeof oaep };
+	}
 
-	if (!is_done)
+	job->output_size = sizeof job->output;
+	if (!rsa_padding_encrypt(key, &mechanism, job->input, job->output, &job->output_size))
 		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
 		                 "the server's OpenSSL does not allow this key or padding");
 
@@ -161,9 +152,7 @@ static CK_RV decrypt_oaep(const struct key_slot *slot, CK_OBJECT_HANDLE key, str
 	if (rv != CKR_MECHANISM_INVALID)
 		return rv;
 
-	CK_RSA_PKCS_OAEP_PARAMS oaep = { job->hash.facts->type, job->mask_hash.mask_generator,
-		                         CKZ_DATA_SPECIFIED, (void *)job->label.data,
-		                         job->label.size };
+	CK_RSA_PKCS_OAEP_PARAMS oaep = describe_oaep(job);
 	rv = call_token(slot, key, (CK_MECHANISM){ CKM_RSA_PKCS_OAEP, &oaep, sizeof oaep }, job);
 	if (rv == CKR_MECHANISM_INVALID || rv == CKR_MECHANISM_PARAM_INVALID)
 		rv = decrypt_by_raw_rsa(slot, key, job);

@@ -1,11 +1,13 @@
 /* Sign and SignatureVerify (KMIP 1.4, 4.31 and 4.32), in a single part. The service hashes the
  * data, and the token signs the digest. The service verifies by itself, because a token cannot
  * accept a PSS salt of unknown length. */
+#include "common/cryptoki/arithmetic/mgf.h"
+#include "common/cryptoki/arithmetic/rsa_padding.h"
+#include "common/cryptoki/arithmetic/signature_check.h"
 #include "tools/kmip/service/operation/key_use.h"
 #include "tools/kmip/service/object/pair_object.h"
 #include <openssl/ec.h>
 #include <openssl/evp.h>
-#include <openssl/rsa.h>
 #include <string.h>
 
 /* Values of KMIP's Digital Signature Algorithm. Both ranges have the order of
@@ -34,7 +36,7 @@ struct signature_job {
 
 	struct use_hash hash, mask_hash;
 
-	/* The size of the PSS salt in bytes, or RSA_PSS_SALTLEN_AUTO if none is given. */
+	/* The size of the PSS salt in bytes, or (int)RSA_PADDING_ANY_SALT if none is given. */
 	int salt_size;
 
 	uint8_t digest[EVP_MAX_MD_SIZE];
@@ -133,7 +135,7 @@ static enum reason choose_salt(struct batch_item *call, const struct kmip_object
 		                 "this server has only the Trailer Field 0xBC");
 
 	struct ttlv salt = ttlv_find(parameters, TAG_SALT_LENGTH);
-	int64_t size = ttlv_get_number(salt, RSA_PSS_SALTLEN_AUTO);
+	int64_t size = ttlv_get_number(salt, (int)RSA_PADDING_ANY_SALT);
 	if (salt.type && (size < 0 || size > compute_salt_size_max(key, job)))
 		return call_fail(call, REASON_INVALID_FIELD,
 		                 "the Salt Length does not fit the key and the hash");
@@ -191,13 +193,13 @@ static CK_RSA_PKCS_PSS_PARAMS describe_pss(const struct kmip_object *key,
                                            const struct signature_job *job)
 {
 	int64_t size = job->salt_size;
-	if (size == RSA_PSS_SALTLEN_AUTO)
+	if (size == (int)RSA_PADDING_ANY_SALT)
 		size = (int64_t)job->hash.facts->size;
 	if (size > compute_salt_size_max(key, job))
 		size = compute_salt_size_max(key, job);
 
-	return (CK_RSA_PKCS_PSS_PARAMS){ job->hash.facts->type, job->mask_hash.mask_generator,
-		                         (CK_ULONG)size };
+	return (CK_RSA_PKCS_PSS_PARAMS){ job->hash.facts->type,
+		                         mgf_of_hash(job->mask_hash.facts->type), (CK_ULONG)size };
 }
 
 static CK_RV sign_digest(const struct key_slot *slot, const struct kmip_object *key,
@@ -274,32 +276,24 @@ enum reason operation_sign(struct batch_item *call, struct kmip_object *object)
 
 /* ---- SignatureVerify */
 
-static bool begin_verification(EVP_PKEY_CTX *context, const struct signature_job *job)
-{
-	if (EVP_PKEY_verify_init(context) != 1 ||
-	    EVP_PKEY_CTX_set_signature_md(context, job->hash.algorithm) != 1)
-		return false;
-	if (job->padding != PADDING_PSS)
-		return true;
-
-	return EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_PSS_PADDING) == 1 &&
-	       EVP_PKEY_CTX_set_rsa_mgf1_md(context, job->mask_hash.algorithm) == 1 &&
-	       EVP_PKEY_CTX_set_rsa_pss_saltlen(context, job->salt_size) == 1;
-}
-
 static enum reason verify_digest(struct batch_item *call, EVP_PKEY *key,
                                  const struct signature_job *job, bool *is_valid)
 {
+	const struct hash_facts *hash = job->hash.facts;
+	bool is_pss = job->padding == PADDING_PSS;
+	CK_RSA_PKCS_PSS_PARAMS pss = { hash->type, 0, (CK_ULONG)job->salt_size };
+	if (is_pss)
+		pss.mgf = mgf_of_hash(job->mask_hash.facts->type);
+
 	struct bytes signature = ttlv_find(call->payload, TAG_SIGNATURE_DATA).value;
-	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), key, NULL);
-	bool is_ready = context && begin_verification(context, job);
+	enum signature_verdict verdict = SIGNATURE_WRONG;
+	if (signature.size <= PAIR_PART_SIZE_MAX)
+		verdict = signature_verify_digest(key, hash->type, is_pss ? &pss : NULL,
+		                                  (struct bytes){ job->digest, hash->size },
+		                                  signature);
 
-	*is_valid = is_ready && signature.size <= PAIR_PART_SIZE_MAX &&
-	            EVP_PKEY_verify(context, signature.data, signature.size, job->digest,
-	                            job->hash.facts->size) == 1;
-	EVP_PKEY_CTX_free(context);
-
-	if (!is_ready)
+	*is_valid = verdict == SIGNATURE_RIGHT;
+	if (verdict == SIGNATURE_UNCHECKED)
 		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
 		                 "the server's OpenSSL does not allow this kind of signature");
 

@@ -1,17 +1,19 @@
-#include "backend/selftest/rsa_result.h"
-#include "backend/key/use/control.h"
-#include "backend/survey/question/question_private.h"
+#include "common/cryptoki/arithmetic/rsa_block.h"
 #include "common/base/array.h"
 #include "common/base/secret.h"
+#include "common/cryptoki/arithmetic/mgf.h"
+#include "common/cryptoki/mechanism/mechanism_form.h"
 #include "common/messages/bytes.h"
 #include <openssl/bn.h>
 #include <openssl/evp.h>
 #include <string.h>
 
-/* The size in bytes of the modulus of RSA-32768. */
-#define BLOCK_SIZE_MAX 4096
 #define PSS_TRAILER 0xbc
 #define PADDING_START_SIZE 10
+#define EXPONENT_SIZE_MAX 8
+
+/* The padding of PKCS #1 v1.5 is 00 01, at least eight times FF, and 00. */
+#define PADDING_SIZE_MIN 11
 
 struct rsa_check {
 	const struct mechanism_facts *facts;
@@ -23,6 +25,14 @@ struct rsa_check {
 	BIGNUM *n, *e, *result, *raised, *expected;
 };
 
+struct rsa_numbers rsa_numbers_of(const struct attribute_list *key)
+{
+	return (struct rsa_numbers){
+		.modulus = bytes_skip_zeros(attribute_list_bytes(key, CKA_MODULUS)),
+		.exponent = bytes_skip_zeros(attribute_list_bytes(key, CKA_PUBLIC_EXPONENT)),
+	};
+}
+
 static bool read_number(struct bytes bytes, BIGNUM *out)
 {
 	return BN_bin2bn(bytes.data, (int)bytes.size, out) != NULL;
@@ -33,7 +43,7 @@ static bool read_number(struct bytes bytes, BIGNUM *out)
  * so the running time does not reveal the leading zeros of a decrypted block, which is secret. */
 static bool read_result(struct rsa_check *check, struct bytes result)
 {
-	uint8_t joined[2 * BLOCK_SIZE_MAX];
+	uint8_t joined[2 * RSA_BLOCK_SIZE_MAX];
 	size_t size = check->modulus.size + result.size;
 	if (!result.size || size > sizeof joined)
 		return false;
@@ -57,10 +67,10 @@ static bool encode_input(struct rsa_check *check)
 	const struct hash_facts *hash = hash_facts(check->facts->hash);
 	size_t size = check->modulus.size;
 	size_t content_size = check->input.size + (hash ? hash->info_size : 0);
-	if (content_size + 3 > size)
+	if (content_size + PADDING_SIZE_MIN > size)
 		return false;
 
-	uint8_t block[BLOCK_SIZE_MAX] = { 0, 1 };
+	uint8_t block[RSA_BLOCK_SIZE_MAX] = { 0, 1 };
 	memset(block + 2, 0xff, size - content_size - 3);
 	if (hash)
 		memcpy(block + size - content_size, hash->info, hash->info_size);
@@ -82,7 +92,8 @@ static bool reveals_prime(const struct rsa_check *check)
 
 static bool is_pss(const struct rsa_check *check)
 {
-	return question_form(mechanism_find(check->facts->type)) == FORM_PSS &&
+	const struct form *form = mechanism_find(check->facts->type).form;
+	return form && form->kind == FORM_PSS &&
 	       check->mechanism->ulParameterLen == sizeof(CK_RSA_PKCS_PSS_PARAMS);
 }
 
@@ -119,11 +130,12 @@ static bool remove_mask(const EVP_MD *digest, struct bytes seed, uint8_t *block,
 	return true;
 }
 
-/* Returns true if check->raised is a valid PSS encoding of the input. A salt of any length is
- * accepted, because some TPMs choose the length themselves. */
-static bool is_pss_right(const struct rsa_check *check, const EVP_MD *digest, const EVP_MD *mask)
+/* Returns true if check->raised is a valid PSS encoding of the input, with a salt of any length.
+ * That length goes to `*salt_size`. */
+static bool decode_pss(const struct rsa_check *check, const EVP_MD *digest, const EVP_MD *mask,
+                       size_t *salt_size)
 {
-	uint8_t block[BLOCK_SIZE_MAX];
+	uint8_t block[RSA_BLOCK_SIZE_MAX];
 	size_t bits = (size_t)BN_num_bits(check->n) - 1;
 	size_t size = (bits + 7) / 8;
 	size_t hash_size = (size_t)EVP_MD_get_size(digest);
@@ -146,6 +158,7 @@ static bool is_pss_right(const struct rsa_check *check, const EVP_MD *digest, co
 	const struct bytes salt = { block + at + 1, end - at - 1 };
 	const struct bytes parts[] = { { zeros, sizeof zeros }, check->input, salt };
 	uint8_t hash[EVP_MAX_MD_SIZE];
+	*salt_size = salt.size;
 	return hash_parts(digest, parts, COUNT(parts), hash) &&
 	       memcmp(hash, block + end, hash_size) == 0;
 }
@@ -154,16 +167,19 @@ static enum signature_verdict check_pss(const struct rsa_check *check)
 {
 	const CK_RSA_PKCS_PSS_PARAMS *pss = check->mechanism->pParameter;
 	const EVP_MD *digest = find_digest(pss->hashAlg);
-	const EVP_MD *mask = find_digest(question_hash_of_mgf(pss->mgf));
+	const EVP_MD *mask = find_digest(mgf_get_hash(pss->mgf));
 	if (!digest || !mask || (check->facts->hash && check->facts->hash != pss->hashAlg))
 		return SIGNATURE_UNCHECKED;
 
-	return is_pss_right(check, digest, mask) ? SIGNATURE_RIGHT : SIGNATURE_WRONG;
+	size_t salt_size;
+	if (!decode_pss(check, digest, mask, &salt_size))
+		return SIGNATURE_WRONG;
+	return salt_size == pss->sLen ? SIGNATURE_RIGHT : SIGNATURE_OTHER_SALT;
 }
 
 /* ---- Any padding. A result that cannot be checked for lack of memory counts as wrong. */
 
-bool rsa_result_is_repeatable(CK_MECHANISM_TYPE type)
+bool rsa_block_is_repeatable(CK_MECHANISM_TYPE type)
 {
 	const struct mechanism_facts *facts = mechanism_facts(type);
 	return type == CKM_RSA_PKCS || type == CKM_RSA_X_509 || (facts && facts->info);
@@ -190,8 +206,9 @@ static enum signature_verdict check_with_usual_exponents(struct rsa_check *check
 	static const struct bytes usual[] = { { "\x01\x00\x01", 3 }, { "\x03", 1 }, { "\x11", 1 } };
 
 	for (size_t i = 0; i < COUNT(usual); i++) {
-		if (check_with_exponent(check, usual[i]) == SIGNATURE_RIGHT)
-			return SIGNATURE_RIGHT;
+		enum signature_verdict verdict = check_with_exponent(check, usual[i]);
+		if (verdict == SIGNATURE_RIGHT || verdict == SIGNATURE_OTHER_SALT)
+			return verdict;
 		if (!is_pss(check) && reveals_prime(check))
 			return SIGNATURE_WRONG;
 	}
@@ -210,24 +227,23 @@ static enum signature_verdict check_numbers(struct rsa_check *check, struct byte
 	    !read_result(check, result))
 		return SIGNATURE_WRONG;
 
-	if (bytes_skip_zeros(exponent).size)
+	if (exponent.size)
 		return check_with_exponent(check, exponent);
 	return check_with_usual_exponents(check);
 }
 
-enum signature_verdict rsa_result_check(const struct attribute_list *key,
-                                        const CK_MECHANISM *mechanism, struct bytes input,
-                                        struct bytes result)
+enum signature_verdict rsa_block_check(struct rsa_numbers key, const CK_MECHANISM *mechanism,
+                                       struct bytes input, struct bytes result)
 {
 	struct rsa_check check = {
 		.facts = mechanism_facts(mechanism->mechanism),
 		.mechanism = mechanism,
-		.modulus = bytes_skip_zeros(attribute_list_bytes(key, CKA_MODULUS)),
+		.modulus = key.modulus,
 		.input = input,
 	};
-	if (!check.facts || !check.modulus.size || check.modulus.size > BLOCK_SIZE_MAX)
+	if (!check.facts || !check.modulus.size || check.modulus.size > RSA_BLOCK_SIZE_MAX)
 		return SIGNATURE_UNCHECKED;
-	if (!rsa_result_is_repeatable(mechanism->mechanism) && !is_pss(&check))
+	if (!rsa_block_is_repeatable(mechanism->mechanism) && !is_pss(&check))
 		return SIGNATURE_UNCHECKED;
 
 	check.numbers = BN_CTX_secure_new_ex(digest_context());
@@ -235,8 +251,7 @@ enum signature_verdict rsa_result_check(const struct attribute_list *key,
 		return SIGNATURE_WRONG;
 
 	BN_CTX_start(check.numbers);
-	struct bytes exponent = attribute_list_bytes(key, CKA_PUBLIC_EXPONENT);
-	enum signature_verdict verdict = check_numbers(&check, exponent, result);
+	enum signature_verdict verdict = check_numbers(&check, key.exponent, result);
 	BN_CTX_end(check.numbers);
 	BN_CTX_free(check.numbers);
 	return verdict;
@@ -244,18 +259,81 @@ enum signature_verdict rsa_result_check(const struct attribute_list *key,
 
 /* ---- Signatures of unknown input */
 
+bool rsa_block_raise(struct rsa_numbers key, struct bytes input, uint8_t *out)
+{
+	if (!key.exponent.size || key.exponent.size > EXPONENT_SIZE_MAX ||
+	    input.size != key.modulus.size || input.size > RSA_BLOCK_SIZE_MAX)
+		return false;
+
+	BN_CTX *numbers = BN_CTX_secure_new_ex(digest_context());
+	if (!numbers)
+		return false;
+
+	BN_CTX_start(numbers);
+	BIGNUM *n = BN_CTX_get(numbers), *e = BN_CTX_get(numbers);
+	BIGNUM *base = BN_CTX_get(numbers), *raised = BN_CTX_get(numbers);
+	bool is_done = raised && read_number(key.modulus, n) && read_number(key.exponent, e) &&
+	               read_number(input, base) && BN_mod_exp(raised, base, e, n, numbers) &&
+	               BN_bn2binpad(raised, out, (int)input.size) > 0;
+
+	BN_CTX_end(numbers);
+	BN_CTX_free(numbers);
+	return is_done;
+}
+
+/* Returns the size of the padding of PKCS #1 v1.5 at the start of `block`, or 0 if there is none.
+ */
+static size_t measure_padding(const uint8_t *block, size_t size)
+{
+	size_t end = 2;
+	while (end < size && block[end] == 0xff)
+		end++;
+
+	bool is_padding = end + 1 >= PADDING_SIZE_MIN && end < size && block[0] == 0 &&
+	                  block[1] == 1 && block[end] == 0;
+	return is_padding ? end + 1 : 0;
+}
+
+enum signature_verdict rsa_block_recover(struct rsa_numbers key, CK_MECHANISM_TYPE type,
+                                         struct bytes signature, uint8_t block[RSA_BLOCK_SIZE_MAX],
+                                         struct bytes *data)
+{
+	if ((type != CKM_RSA_PKCS && type != CKM_RSA_X_509) ||
+	    !rsa_block_raise(key, signature, block))
+		return SIGNATURE_UNCHECKED;
+	if (memcmp(signature.data, key.modulus.data, signature.size) >= 0)
+		return SIGNATURE_WRONG;
+
+	size_t padding_size = type == CKM_RSA_PKCS ? measure_padding(block, signature.size) : 0;
+	*data = (struct bytes){ block + padding_size, signature.size - padding_size };
+	return type == CKM_RSA_PKCS && !padding_size ? SIGNATURE_WRONG : SIGNATURE_RIGHT;
+}
+
+bool rsa_block_is_wrong(struct rsa_numbers key, CK_MECHANISM_TYPE type, const struct bytes *data,
+                        struct bytes signature)
+{
+	uint8_t block[RSA_BLOCK_SIZE_MAX];
+	struct bytes found;
+	enum signature_verdict verdict = rsa_block_recover(key, type, signature, block, &found);
+	if (verdict != SIGNATURE_RIGHT || !data)
+		return verdict == SIGNATURE_WRONG;
+
+	if (type == CKM_RSA_X_509)
+		return !bytes_equal(bytes_skip_zeros(found), bytes_skip_zeros(*data));
+	return !bytes_equal(found, *data);
+}
+
 static bool begins_with_padding(const uint8_t block[PADDING_START_SIZE])
 {
 	return memcmp(block, "\x00\x01\xff\xff\xff\xff\xff\xff\xff\xff", PADDING_START_SIZE) == 0 ||
 	       memcmp(block, "\x6b\xbb\xbb\xbb\xbb\xbb\xbb\xbb\xbb\xbb", PADDING_START_SIZE) == 0;
 }
 
-bool rsa_result_has_padding(const struct attribute_list *key, struct bytes signature)
+bool rsa_block_has_padding(struct rsa_numbers key, struct bytes signature)
 {
-	struct bytes modulus = bytes_skip_zeros(attribute_list_bytes(key, CKA_MODULUS));
-	uint8_t block[BLOCK_SIZE_MAX] = { 0 };
-	if (signature.size != modulus.size || signature.size > sizeof block ||
-	    !rsa_signature_raise(key, signature, block))
+	const struct bytes modulus = key.modulus;
+	uint8_t block[RSA_BLOCK_SIZE_MAX] = { 0 };
+	if (!rsa_block_raise(key, signature, block))
 		return false;
 	if (begins_with_padding(block))
 		return true;
