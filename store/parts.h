@@ -280,6 +280,9 @@ enum err table_slot_last(struct directory *directory, uint32_t *slot);
  * applied already. Returns ERR_NOT_FOUND otherwise. */
 enum err table_request_known(struct directory *directory, const struct id *id);
 
+/* Works like directory_find_bound_key (store/bound_key.h), on the connection `database`. */
+enum err request_find_bound_key(struct database *database, const struct id *key, struct id *out);
+
 /* Sets *may to true if the result of a request that was applied after the log index `since` may
  * have been pruned. The directory then cannot tell whether such a request was applied. */
 enum err table_request_forgotten(struct directory *directory, uint64_t since, bool *may);

@@ -1,11 +1,14 @@
 #include "common/base/id.h"
 #include "common/base/text/format.h"
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <time.h>
+#include <unistd.h>
 
-void random_bytes(void *data, size_t size)
+static void draw_from_kernel(void *data, size_t size)
 {
 	uint8_t *at = data;
 	while (size) {
@@ -17,6 +20,22 @@ void random_bytes(void *data, size_t size)
 			size -= (size_t)got;
 		}
 	}
+}
+
+/* A virtual machine that is restored from a snapshot, or cloned, may repeat the kernel's bytes. The
+ * time, a counter and the process id then still make the first 16 bytes differ. An exclusive or
+ * with them takes no randomness away. */
+void random_bytes(void *data, size_t size)
+{
+	static atomic_uint draws;
+	struct timespec now;
+	uint8_t *bytes = data;
+	draw_from_kernel(data, size);
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	const uint32_t stamp[] = { (uint32_t)now.tv_nsec, (uint32_t)now.tv_sec, draws++, (uint32_t)getpid() };
+	for (size_t i = 0; i < size && i < sizeof stamp; i++)
+		bytes[i] ^= ((const uint8_t *)stamp)[i];
 }
 
 struct id id_random(void)

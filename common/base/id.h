@@ -18,5 +18,5 @@ bool id_is_zero(const struct id *id);
 bool id_from_bytes(struct id *id, const void *data, size_t size);
 void id_text(const struct id *id, char text[ID_TEXT_SIZE]);
 bool id_parse(struct id *id, const char *text);
-/* Fills `size` bytes from the kernel's generator; aborts if it has none. */
+/* Fills `size` bytes from the kernel's generator; aborts if it has none. The result differs even if the kernel repeats its bytes. */
 void random_bytes(void *data, size_t size);

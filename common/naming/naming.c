@@ -5,8 +5,19 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <time.h>
 
 #define RANDOM_OFFSET 6
+
+void naming_mix_in_time(uint8_t *bytes)
+{
+	struct timespec now;
+	clock_gettime(CLOCK_REALTIME, &now);
+
+	uint64_t stamp = (uint64_t)now.tv_sec << 32 | (uint64_t)now.tv_nsec;
+	for (size_t i = 0; i < sizeof stamp; i++)
+		bytes[i] ^= (uint8_t)(stamp >> (8 * i));
+}
 
 struct key_id version_id_create(uint32_t number)
 {
@@ -15,6 +26,7 @@ struct key_id version_id_create(uint32_t number)
 		             VERSION_ID_SIZE };
 	if (getentropy(id.bytes + RANDOM_OFFSET, VERSION_ID_SIZE - RANDOM_OFFSET) != 0)
 		abort();
+	naming_mix_in_time(id.bytes + RANDOM_OFFSET);
 	return id;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
 /* The CKA_IDs and labels of a master key's versions (docs/disk-format.md). Each version is a
  * separate key object, and a rotation adds one. The functions are pure, except that a new id has a
- * random part.
+ * random part and depends on the time.
  *
  * A master key has a name, which is the label of the version that encrypts. Normally all its
  * versions have this label. A master key can instead be set to rename its older versions. These
@@ -37,6 +37,11 @@ struct key_id_text {
 struct version_label {
 	char text[VERSION_LABEL_SIZE_MAX + 1];
 };
+
+/* Mixes the time into the first 8 of the random `bytes` of an id or IV. They then differ even if a
+ * restored virtual machine repeats its kernel's random bytes. random_bytes does that by itself, but
+ * the MariaDB plugin cannot link it. */
+void naming_mix_in_time(uint8_t *bytes);
 
 /* Returns a new CKA_ID for the key version with this number. Aborts the process if the system
  * provides no random bytes. */

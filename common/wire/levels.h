@@ -8,7 +8,7 @@
 #pragma once
 
 /* The highest level (format version) that this program can read and write. */
-#define LEVEL_KNOWN 6
+#define LEVEL_KNOWN 7
 
 /* ---- Features of release 0.2.0 */
 
@@ -259,3 +259,9 @@
 /* From this cluster level (format version) on, the directory records the failures that backup jobs
  * report (node/admin/backup_failures.h). */
 #define BACKUP_FAILURE_LEVEL 6
+
+/* ---- Features since release 0.6.0 */
+
+/* From this cluster level (format version) on, the outcome of a request is recorded under a key
+ * that also depends on the request's content and client (store/bound_key.h). */
+#define BOUND_KEY_LEVEL 7

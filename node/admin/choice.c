@@ -4,6 +4,7 @@
 #include "node/agreement/agreement.h"
 #include "node/agreement/meanings.h"
 #include "node/request/source.h"
+#include "store/bound_key.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -40,6 +41,24 @@ static CK_RV refuse_awaited(struct context *context, uint64_t id)
 	                    members_name(context->node, &status, id));
 }
 
+static struct id get_request_id(const struct context *context)
+{
+	struct id id;
+	memcpy(id.bytes, context->request->request_id.data, ID_SIZE);
+	return id;
+}
+
+/* Returns true if `chosen_by` is this request's id, in its plain or its bound form. The client's
+ * part of a bound key is not compared: an equal choice is in force, whichever client has made it.
+ */
+static bool is_own_choice(struct context *context, const struct id *chosen_by)
+{
+	struct id request = get_request_id(context);
+	struct id bound = binding_bind(context, &request);
+	return id_equal(chosen_by, &request) ||
+	       memcmp(chosen_by->bytes, bound.bytes, BOUND_KEY_DIGEST_SIZE) == 0;
+}
+
 /* Makes the results of `member`'s token the ones that count for the cluster, in `view`, and
  * proposes that change. The proposal has no effect if another node has changed the cluster's record
  * of results since `view` was read. */
@@ -68,7 +87,9 @@ static CK_RV write_choice(struct context *context, struct agreement_view *view, 
 		                            ? "have another result"
 		                            : "have two results, or that no member serves");
 
-	memcpy(view->meanings.chosen_by.bytes, context->request->request_id.data, ID_SIZE);
+	struct id request = get_request_id(context);
+	view->meanings.chosen_by = binding_apply(context, &request);
+
 	struct request_source source;
 	if (err == ERR_OK)
 		err = agreement_write_meanings(context->node, view, since,
@@ -90,9 +111,7 @@ static CK_RV try_choice(struct context *context, struct meanings_choice *choice,
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the members' answers");
 
-	*is_done = view->meanings.version &&
-	           memcmp(view->meanings.chosen_by.bytes, context->request->request_id.data,
-	                  ID_SIZE) == 0;
+	*is_done = view->meanings.version && is_own_choice(context, &view->meanings.chosen_by);
 	CK_RV rv = *is_done ? CKR_OK : write_choice(context, view, since, choice, member);
 	agreement_view_free(view);
 	return rv;

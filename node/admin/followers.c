@@ -82,7 +82,7 @@ static CK_RV commit_record(struct context *context, const struct buf *list,
 	event.event.source = source_describe(context, &source);
 	event.event.source->action = action;
 
-	CK_RV rv = change_commit(context, &key, &event.event, context->deadline, &record);
+	CK_RV rv = change_commit_shared(context, &key, &event.event, &record);
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_FUNCTION_FAILED);
 	if (rv == CKR_OK)

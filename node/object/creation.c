@@ -58,7 +58,7 @@ static CK_RV add_stored_ciphertext(Craton__Created *created, Craton__Object *obj
 static CK_RV add_carried(struct context *context, const struct id *key, Craton__Created *created)
 {
 	Craton__Object *object;
-	enum err err = directory_carried(context->node->directory, key, &object);
+	enum err err = change_read_carried(context, key, &object);
 	if (err == ERR_NOT_FOUND)
 		return CKR_OK;
 	if (err != ERR_OK)
@@ -111,10 +111,7 @@ void creation_obey(struct creation *creation, const struct attribute_list *key,
 
 struct id creation_id(const struct creation *creation, uint8_t ordinal, bool is_token)
 {
-	const Craton__Request *request = creation->context->request;
-	if (is_token)
-		return change_object_id(request->slot, &request->request_id, ordinal);
-	return id_random();
+	return is_token ? change_object_id(creation->context, ordinal) : id_random();
 }
 
 /* Checks that this node may create a key of the same type as `object`, such as an EC key on a given
@@ -343,14 +340,13 @@ static CK_RV commit(struct creation *creation)
 /* Looks for the request's `count` objects by their ids, and builds a request record if all exist.
  * This is needed after a restore: a backup has the objects but no records of requests, and the
  * client that created the last of them may still be retrying. */
-static bool find_objects(const struct context *context, size_t count, struct request_record *out)
+static bool find_objects(struct context *context, size_t count, struct request_record *out)
 {
 	const Craton__Request *request = context->request;
 	*out = (struct request_record){ .outcome = OUTCOME_DONE };
 
 	for (; out->object_count < count; out->object_count++) {
-		struct id id = change_object_id(request->slot, &request->request_id,
-		                                (uint8_t)out->object_count);
+		struct id id = change_object_id(context, (uint8_t)out->object_count);
 		Craton__Object *object;
 		uint64_t version;
 		if (directory_object(context->node->directory, request->slot, &id, &object,

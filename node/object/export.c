@@ -88,10 +88,10 @@ static void describe_export(const struct context *context, const Craton__Object 
 	message->detail = out->detail.text;
 }
 
-/* Returns the id under which the audit record is proposed. Only the first proposal with a given id
- * takes effect. The id is a hash of the request id, the key and the recipient. The request id alone
- * would not do: the client chooses it, and could reuse it to suppress the record of another
- * export. */
+/* Returns the unbound key under which the audit record is proposed. Only the first proposal with a
+ * given key takes effect. It is a hash of the request id, the exported key and the recipient. Below
+ * BOUND_KEY_LEVEL the request id alone would not do: the client chooses it, and could reuse it to
+ * suppress the record of another export. */
 static struct id identify_record(const struct context *context, const struct export_record *record)
 {
 	struct id request = change_key(context->request->slot, &context->request->request_id, 0);
@@ -127,14 +127,19 @@ static void count_unwritten(const struct context *context, const struct export_r
 
 static CK_RV commit_record(struct context *context, const struct export_record *record)
 {
-	struct id request = identify_record(context, record);
+	struct id key = identify_record(context, record);
+	struct request_record earlier;
+	context->has_proposed = true;
+	if (change_is_known(context, &key, &earlier))
+		return context_set_done(context);
+
+	struct id request = binding_apply(context, &key);
 	deadline_ms deadline = deadline_in(COMMIT_MS);
 	if (deadline > context->deadline)
 		deadline = context->deadline;
 
 	enum err err = usage_commit_change(context->node->usage, &record->message, &request,
 	                                   deadline);
-	context->has_proposed = true;
 	if (err == ERR_OK)
 		return context_set_done(context);
 

@@ -7,6 +7,7 @@
 #include "node/request/source.h"
 #include "store/approvals.h"
 #include "store/audit.h"
+#include "store/bound_key.h"
 #include "store/cluster/certificates.h"
 #include <stdlib.h>
 #include <string.h>
@@ -37,9 +38,12 @@ struct id change_key(uint32_t slot, const ProtobufCBinaryData *request_id, unsig
 	              (struct bytes){ ordinal, attempt ? sizeof ordinal : 0 });
 }
 
-struct id change_object_id(uint32_t slot, const ProtobufCBinaryData *request_id, uint8_t ordinal)
+struct id change_object_id(struct context *context, uint8_t ordinal)
 {
-	return derive("object", slot, request_id, (struct bytes){ &ordinal, 1 });
+	const Craton__Request *request = context->request;
+	struct id id = derive("object", request->slot, &request->request_id,
+	                      (struct bytes){ &ordinal, 1 });
+	return binding_apply(context, &id);
 }
 
 /* Sets a fault that explains the outcome if the event was not carried out because of the rules for
@@ -65,13 +69,38 @@ static void explain_approval(struct context *context, const struct request_recor
 	}
 }
 
+/* Sets `out` to the key under which the request's outcome is recorded, if it is. That is the bound
+ * form of `key`, or `key` itself for an attempt that was applied below BOUND_KEY_LEVEL. */
+static enum err find_recorded_key(struct context *context, const struct id *key, struct id *out)
+{
+	struct id bound = binding_bind(context, key);
+	enum err err = directory_find_bound_key(context->node->directory, &bound, out);
+	if (err != ERR_NOT_FOUND)
+		return err;
+
+	*out = *key;
+	return ERR_OK;
+}
+
 static enum err read_record(struct context *context, const struct id *key,
                             struct request_record *out)
 {
-	enum err err = directory_request(context->node->directory, key, out);
+	struct id recorded;
+	*out = (struct request_record){ .index = 0 };
+
+	enum err err = find_recorded_key(context, key, &recorded);
+	if (err == ERR_OK)
+		err = directory_request(context->node->directory, &recorded, out);
 	if (err == ERR_OK)
 		explain_approval(context, out);
 	return err;
+}
+
+enum err change_read_carried(struct context *context, const struct id *key, Craton__Object **out)
+{
+	struct id recorded;
+	enum err err = find_recorded_key(context, key, &recorded);
+	return err == ERR_OK ? directory_carried(context->node->directory, &recorded, out) : err;
 }
 
 bool change_is_known(struct context *context, const struct id *key, struct request_record *out)
@@ -130,8 +159,11 @@ static void name_slot_client(struct context *context, Craton__Event *event)
 	event->level = event->level > RIGHTS_LEVEL ? event->level : RIGHTS_LEVEL;
 }
 
-CK_RV change_commit(struct context *context, const struct id *key, const Craton__Event *event,
-                    deadline_ms deadline, struct request_record *out)
+/* Proposes `event` with `entry_id` as the log entry's request id, and reads the outcome of `key`.
+ */
+static CK_RV commit_entry(struct context *context, const struct id *key, const struct id *entry_id,
+                          const Craton__Event *event, deadline_ms deadline,
+                          struct request_record *out)
 {
 	struct node *node = context->node;
 	Craton__Event dated = *event;
@@ -160,7 +192,7 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 
 	enum err err = ERR_TIMEOUT;
 	if (!contact_refuses_proposal(context))
-		err = node_propose(node, key, &dated, contact_begin_wait(context, deadline));
+		err = node_propose(node, entry_id, &dated, contact_begin_wait(context, deadline));
 	contact_end_wait(context, err);
 	if (err == ERR_TOO_BIG)
 		return CKR_DEVICE_MEMORY;
@@ -172,6 +204,25 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 	if (err == ERR_OK && audit_is_recorded(dated.source, out->outcome))
 		context->has_proposed = true;
 	return context_fail_err(context, err, "changing the directory");
+}
+
+/* The bound key needs no Event.level. It has no effect before the version gate opens, and a program
+ * that does not know it stops at the gate's own event. */
+CK_RV change_commit(struct context *context, const struct id *key, const Craton__Event *event,
+                    deadline_ms deadline, struct request_record *out)
+{
+	struct id bound = binding_bind(context, key);
+	struct id entry_id = binding_apply(context, key);
+	Craton__Event with_key = *event;
+
+	with_key.bound_key = (ProtobufCBinaryData){ ID_SIZE, bound.bytes };
+	return commit_entry(context, key, &entry_id, &with_key, deadline, out);
+}
+
+CK_RV change_commit_shared(struct context *context, const struct id *key,
+                           const Craton__Event *event, struct request_record *out)
+{
+	return commit_entry(context, key, key, event, context->deadline, out);
 }
 
 bool change_is_permitted(struct context *context)

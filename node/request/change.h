@@ -2,19 +2,23 @@
  * once, however often and through whichever nodes the client retries it. For that, the directory
  * records each mutation's outcome under a key that is derived from the request id.
  *
+ * The functions that take a `key` bind it to the request's content and client (binding.h). So
+ * another request with the same id does not get that outcome.
+ *
  * The last three functions check a client's credentials. */
 #pragma once
 #include "node/request/context.h"
 
-/* Returns the key under which the directory records the outcome of a client's request. The key
+/* Returns the unbound key for the outcome of a client's request. The key
  * includes `slot`, because clients choose their request ids themselves. `attempt` is 0 at first. A
  * handler increments it when it proposes the same request again after OUTCOME_CONFLICT or
  * OUTCOME_STALE. */
 struct id change_key(uint32_t slot, const ProtobufCBinaryData *request_id, unsigned attempt);
 
-/* Returns the id of the object number `ordinal`, counted from 0, that a request creates. The id is
- * derived from the arguments, so a retry on another node gives the same id. */
-struct id change_object_id(uint32_t slot, const ProtobufCBinaryData *request_id, uint8_t ordinal);
+/* Returns the id of the object number `ordinal`, counted from 0, that the request creates. The id
+ * is bound like a key, so a retry on another node gives the same id, and another request does not.
+ */
+struct id change_object_id(struct context *context, uint8_t ordinal);
 
 /* Returns true if the client is logged in, or if the request's slot allows changes of objects
  * without a login. Otherwise puts the error into the reply, usually CKR_USER_NOT_LOGGED_IN, and
@@ -25,6 +29,9 @@ bool change_is_permitted(struct context *context);
  * earlier attempt of the request has been applied. If that outcome is a refusal for lack of
  * approval, also sets FAULT_REFUSED. */
 bool change_is_known(struct context *context, const struct id *key, struct request_record *out);
+
+/* Works like directory_carried, for the outcome that change_is_known finds under `key`. */
+enum err change_read_carried(struct context *context, const struct id *key, Craton__Object **out);
 
 /* Proposes `event` under `key`, waits until it is applied on this node, and stores its outcome in
  * `out`. If the same request was applied first through another node, `out` gets that outcome. The
@@ -37,6 +44,11 @@ bool change_is_known(struct context *context, const struct id *key, struct reque
  * only once. The client finds out by retrying the request. */
 CK_RV change_commit(struct context *context, const struct id *key, const Craton__Event *event,
                     deadline_ms deadline, struct request_record *out);
+
+/* Works like change_commit, but does not bind `key`. It is for a key that the node derives from the
+ * change itself, so that several requests make that change only once. */
+CK_RV change_commit_shared(struct context *context, const struct id *key,
+                           const Craton__Event *event, struct request_record *out);
 
 /* Checks whether the handler's error `rv` was caused by the request's own success. For example, an
  * object is missing because a retry through another node has just destroyed it. If the directory

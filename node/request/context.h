@@ -9,6 +9,7 @@
 #include "node/access.h"
 #include "node/message.h"
 #include "node/propose.h"
+#include "node/request/binding.h"
 #include "node/request/ticket.h"
 #include "node/request/token_failure.h"
 #include "node/rules/rights.h"
@@ -129,6 +130,9 @@ struct context {
 	/* The applied log index when the handler began, before it looked for the result of an
 	 * earlier attempt. It becomes Event.since. */
 	uint64_t since;
+
+	/* The digest to which the keys of a mutation are bound. */
+	struct binding binding;
 
 	/* The client's role from its login ticket, and whether it may change the slot. The
 	 * attribute rules decide by these. The role is ROLE_NONE if the request has no ticket. */

@@ -92,21 +92,11 @@ static enum err apply_in_time(struct directory *directory, const Craton__Event *
 	return apply_and_record(directory, event, record);
 }
 
+/* Applies `event`, which is NULL if the entry cannot be unpacked. */
 static enum err apply_event(struct directory *directory, const struct committed *entry,
-                            struct request_record *record)
+                            const Craton__Event *event, struct request_record *record)
 {
-	struct unpacking unpacking;
-	unpacking_begin(&unpacking, SIZE_MAX);
-	Craton__Event *event = craton__event__unpack(&unpacking.allocator, entry->size,
-	                                             entry->data);
-
-	/* An event that cannot be unpacked is malformed, and every node ignores it. The exception
-	 * is a lack of memory, which is returned as an error. Ignoring the event then would make
-	 * this node's state differ from that of the others. */
 	enum err err = ERR_OK;
-	if (!event && unpacking_failure(&unpacking) == ERR_NO_MEMORY)
-		err = ERR_NO_MEMORY;
-
 	directory->source = event ? event->source : NULL;
 	if (event && event->level > EVENT_LEVEL)
 		err = refuse_to_guess(entry, event);
@@ -118,33 +108,71 @@ static enum err apply_event(struct directory *directory, const struct committed 
 		         (unsigned long long)entry->index, event ? (int)event->change_case : -1);
 
 	directory->source = NULL;
-	craton__event__free_unpacked(event, NULL);
 	return err;
 }
 
-/* Applies the entry, and stores its outcome under its request id. If that id is stored already, the
- * entry is a retry: it is skipped, and the first outcome stays valid. */
-static enum err apply_once(struct directory *directory, const struct committed *entry)
+/* Applies the event, and stores its outcome under `key`, unless that is zero. */
+static enum err apply_under_key(struct directory *directory, const struct committed *entry,
+                                const Craton__Event *event, const struct id *key)
 {
-	bool named = !id_is_zero(&entry->request);
-	if (named) {
-		enum err known = table_request_known(directory, &entry->request);
-		if (known != ERR_NOT_FOUND)
-			return known;
-	}
-
-	struct request_row row = { .id = entry->request,
+	struct request_row row = { .id = *key,
 		                   .time_ms = directory->state.time_ms,
 		                   .record = { .outcome = OUTCOME_MALFORMED,
 		                               .index = entry->index } };
 	buf_init(&directory->carried, CARRIED_SIZE_MAX);
-	enum err err = apply_event(directory, entry, &row.record);
+	enum err err = apply_event(directory, entry, event, &row.record);
 
 	row.carried = (struct bytes){ directory->carried.data, directory->carried.size };
-	if (err == ERR_OK && named)
+	if (err == ERR_OK && !id_is_zero(key))
 		err = table_request_add(directory, &row);
 
 	buf_finish(&directory->carried);
+	return err;
+}
+
+/* Sets `key` to the key for the entry's outcome. Returns ERR_OK if an earlier attempt of the same
+ * request is recorded, and otherwise ERR_NOT_FOUND.
+ *
+ * A node that had not yet seen the version gate open has proposed under the unbound key. Its event
+ * also has the bound key, so the attempts before and after the gate find each other. */
+static enum err find_earlier_attempt(struct directory *directory, const struct committed *entry,
+                                     const Craton__Event *event, struct id *key)
+{
+	struct id recorded;
+	*key = entry->request;
+	if (id_is_zero(key))
+		return ERR_NOT_FOUND;
+
+	enum err err = table_request_known(directory, key);
+	if (err != ERR_NOT_FOUND || !event || directory->level < BOUND_KEY_LEVEL)
+		return err;
+
+	if (!id_from_bytes(key, event->bound_key.data, event->bound_key.len))
+		return ERR_NOT_FOUND;
+	return request_find_bound_key(&directory->writer, key, &recorded);
+}
+
+/* Applies the entry and stores its outcome, unless the entry is a retry. A retry is skipped, and
+ * the first outcome stays valid. */
+static enum err apply_once(struct directory *directory, const struct committed *entry)
+{
+	struct unpacking unpacking;
+	struct id key;
+	unpacking_begin(&unpacking, SIZE_MAX);
+	Craton__Event *event = craton__event__unpack(&unpacking.allocator, entry->size,
+	                                             entry->data);
+
+	/* An event that cannot be unpacked is malformed, and every node ignores it. The exception
+	 * is a lack of memory, which is returned as an error. Ignoring the event then would make
+	 * this node's state differ from that of the others. */
+	if (!event && unpacking_failure(&unpacking) == ERR_NO_MEMORY)
+		return ERR_NO_MEMORY;
+
+	enum err err = find_earlier_attempt(directory, entry, event, &key);
+	if (err == ERR_NOT_FOUND)
+		err = apply_under_key(directory, entry, event, &key);
+
+	craton__event__free_unpacked(event, NULL);
 	return err;
 }
 

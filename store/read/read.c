@@ -1,5 +1,6 @@
 /* Reads of the directory that return a single result. */
 #include "common/base/array.h"
+#include "store/bound_key.h"
 #include "store/object/destroyed_private.h"
 #include <stdlib.h>
 #include <string.h>
@@ -153,6 +154,16 @@ enum err directory_request(struct directory *directory, const struct id *request
 	readers_return(directory->readers, reader);
 
 	*out = row.record;
+	return err;
+}
+
+enum err directory_find_bound_key(struct directory *directory, const struct id *key, struct id *out)
+{
+	struct database *reader = NULL;
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = request_find_bound_key(reader, key, out);
+	readers_return(directory->readers, reader);
 	return err;
 }
 

@@ -1,4 +1,5 @@
 /* The outcome of each request, kept so that a retried request is applied only once. */
+#include "store/bound_key.h"
 #include "store/parts.h"
 #include <string.h>
 
@@ -26,6 +27,32 @@ enum err table_request_known(struct directory *directory, const struct id *id)
 	return database_read_number(&directory->writer,
 	                            DATABASE_BIND(&directory->writer, REQUEST_FIND, SQL_ID(id)),
 	                            &index);
+}
+
+/* Returns true if two bound keys with equal digests may be of one client. */
+static bool is_same_client(const struct id *a, const struct id *b)
+{
+	uint8_t difference = a->bytes[BOUND_KEY_DIGEST_SIZE] ^ b->bytes[BOUND_KEY_DIGEST_SIZE];
+	return id_equal(a, b) || (difference & BOUND_KEY_LOCAL);
+}
+
+enum err request_find_bound_key(struct database *database, const struct id *key, struct id *out)
+{
+	struct id first = *key, last = *key;
+	memset(first.bytes + BOUND_KEY_DIGEST_SIZE, 0, ID_SIZE - BOUND_KEY_DIGEST_SIZE);
+	memset(last.bytes + BOUND_KEY_DIGEST_SIZE, 0xff, ID_SIZE - BOUND_KEY_DIGEST_SIZE);
+
+	sqlite3_stmt *statement = DATABASE_BIND(database, REQUEST_FIND_BOUND, SQL_ID(&first),
+	                                        SQL_ID(&last));
+	enum err err;
+	do {
+		err = database_step(database, statement);
+		if (err == ERR_OK && !column_id(statement, 0, out))
+			err = ERR_DAMAGED;
+	} while (err == ERR_OK && !is_same_client(key, out));
+
+	sqlite3_reset(statement);
+	return err;
 }
 
 /* Sets *may if the record of a request that was applied after the log index `since` may have been

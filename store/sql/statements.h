@@ -158,6 +158,7 @@ static const char *const statement_text[STATEMENT_COUNT] = {
 
 	[REQUEST_FIND] =
 		"SELECT applied, id, time, slot, outcome, objects FROM requests WHERE id = ?1",
+	[REQUEST_FIND_BOUND] = "SELECT id FROM requests WHERE id BETWEEN ?1 AND ?2",
 	[REQUEST_CARRIED] = "SELECT carried FROM requests WHERE id = ?1",
 	[REQUEST_ADD] =
 		"INSERT INTO requests(applied, id, time, slot, outcome, objects, carried, hash)"

@@ -157,6 +157,8 @@ static CK_RV encrypt_with(const struct key_slot *slot, CK_OBJECT_HANDLE key, con
 	static const uint8_t zeros[WRAPPED_IV_SIZE];
 	if (getentropy(file->iv, WRAPPED_IV_SIZE) != 0)
 		return CKR_GENERAL_ERROR;
+	naming_mix_in_time(file->iv);
+
 	CK_RV rv = encrypt_with_iv(slot, key, plain, size, file);
 	if (rv != CKR_MECHANISM_PARAM_INVALID)
 		return rv;

@@ -14,6 +14,8 @@ foreach file, link_args : {
   test('base: ' + file, executable('test-base-' + file, file + '.c', include_directories: top, dependencies: [base_dep, cunit], link_args: link_args),
     suite: ['unit', 'base'], timeout: 300)
 endforeach
+test('base: repeated_random', executable('test-base-repeated_random', 'repeated_random.c', include_directories: top, dependencies: [base_dep, naming_dep, cunit],
+  link_args: '-Wl,--wrap=getrandom,--wrap=getentropy,--wrap=clock_gettime'), suite: ['unit', 'base'], timeout: 300)
 test('base: state_next', executable('test-base-state_next', 'state_next.c', include_directories: top, dependencies: [base_dep, cunit, kill_at_support_dep],
   link_args: '-Wl,--wrap=fsync'), suite: ['unit', 'base'], timeout: 300)
 test('base: crypto_policy', executable('test-base-crypto_policy', 'crypto_policy.c', include_directories: top, dependencies: [base_dep, cunit]),

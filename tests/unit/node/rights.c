@@ -170,9 +170,9 @@ static void begin_with_objects(void)
 	add_pair(RSA_PUBLIC, CKM_RSA_PKCS_KEY_PAIR_GEN);
 	add_pair(KEM_PUBLIC, CKM_ML_KEM_KEY_PAIR_GEN);
 	Craton__Reply *pair = generate_pair(CKM_ML_KEM_KEY_PAIR_GEN, false, false);
-	objects[KEM_SESSION] = (struct key){
-		pair, { .id = pair->created->carried[1]->id, .carried = pair->created->carried[1] }
-	};
+	objects[KEM_SESSION] = (struct key){ pair, CRATON__OBJECT_REF__INIT };
+	objects[KEM_SESSION].ref.id = pair->created->carried[1]->id;
+	objects[KEM_SESSION].ref.carried = pair->created->carried[1];
 }
 
 static void free_objects(void)

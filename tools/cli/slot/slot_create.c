@@ -6,6 +6,7 @@
 #include "tools/cli/slot/slots.h"
 #include "common/cryptoki/cryptoki.h"
 #include "common/wire/levels.h"
+#include "common/wire/shared_id.h"
 #include <ctype.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -18,7 +19,6 @@
 #define LABEL_SIZE_MAX 32 /* CK_TOKEN_INFO's label */
 #define OFFERED_OBJECTS 10000
 #define OFFERED_MIB 64
-#define SHARED_IDS_MAX 16 /* request ids that are derived from one label */
 
 static enum err check_label(const char *label, struct complaint *complaint)
 {
@@ -267,18 +267,6 @@ static enum err find_only(struct admin *admin, const char *label, Craton__Reply 
 	return ERR_OK;
 }
 
-static struct id derive_request_id(const char *label, uint8_t number)
-{
-	uint8_t hash[SHA256_SIZE];
-	struct id id;
-	const struct bytes parts[] = { { "slot create", strlen("slot create") },
-		                       { &number, 1 },
-		                       { label, strlen(label) } };
-	sha256(parts, sizeof parts / sizeof *parts, hash);
-	memcpy(id.bytes, hash, ID_SIZE);
-	return id;
-}
-
 /* A concurrent command may have created the slot, with PINs of its own. */
 static enum err complete_if_own(struct admin *admin, const Craton__SlotInfo *created,
                                 const struct new_slot *slot, struct complaint *complaint)
@@ -305,7 +293,7 @@ static enum err create_missing(struct admin *admin, const struct new_slot *slot,
 	enum err err = ERR_OK;
 	bool is_decided = false;
 	for (uint8_t number = 0; number <= SHARED_IDS_MAX && !is_decided; number++) {
-		struct id id = number < SHARED_IDS_MAX ? derive_request_id(slot->label, number)
+		struct id id = number < SHARED_IDS_MAX ? shared_id_derive(slot->label, number)
 		                                       : id_random();
 		Craton__Reply *reply = NULL, *list = NULL;
 		const Craton__SlotInfo *created = NULL;
