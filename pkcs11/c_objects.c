@@ -95,7 +95,7 @@ static CK_RV send_copy_object(struct session *session, struct object *object,
 	body.n_attributes = wanted->count;
 	request.message.body_case = CRATON__REQUEST__BODY_COPY_OBJECT;
 	request.message.copy_object = &body;
-	return session_create_object(session, &request, copy);
+	return session_create_copy(session, &request, object, copy);
 }
 
 /* The copy is a token object if the original is one, unless the template has CKA_TOKEN. */

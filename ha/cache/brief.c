@@ -1,6 +1,7 @@
 #include "ha/cache/brief.h"
 #include "common/cryptoki/key/key_types.h"
 #include "common/cryptoki/mechanism/mechanism_table.h"
+#include "ha/cache/iv_counters.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -32,6 +33,7 @@ struct brief *brief_create(Craton__Attribute *const *items, size_t count)
 	}
 
 	atomic_init(&brief->references, 1);
+	brief->iv_counters = NULL;
 	read_facts(brief);
 	return brief;
 }
@@ -43,6 +45,7 @@ void brief_release(struct brief *brief)
 	if (atomic_fetch_sub(&brief->references, 1) > 1)
 		return;
 
+	iv_counters_release(brief->iv_counters);
 	attribute_list_finish(&brief->attributes);
 	free(brief);
 }

@@ -3,7 +3,7 @@
  * in an ObjectBrief. For a session object they are all of its attributes.
  *
  * Thousands of keys of one kind have equal briefs, so token objects share them. A brief never
- * changes after it is created. It is reference-counted, and many threads may use it at once. */
+ * changes once it is in the cache. It is reference-counted, and many threads may use it at once. */
 #pragma once
 #include "ha/table.h"
 #include "common/cryptoki/attribute/attributes.h"
@@ -32,6 +32,11 @@ struct brief {
 	/* `is_private` is the value of CKA_PRIVATE, and `needs_pin` is the value of
 	 * CKA_ALWAYS_AUTHENTICATE. A missing attribute counts as false. */
 	bool is_private, needs_pin;
+
+	/* The IV counters of an AES session key, which the object cache sets. The key's copies and
+	 * changed versions share them, and so do keys with the same seal. The field is NULL for a
+	 * token key and its session copies, because other processes use that key too. */
+	struct iv_counters *iv_counters;
 };
 
 /* Creates a brief (an object's cached attributes, reference-counted) from a copy of the attributes

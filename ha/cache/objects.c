@@ -1,6 +1,8 @@
 #include "ha/cache/objects.h"
+#include "ha/cache/iv_counters.h"
 #include "ha/table.h"
 #include "common/cryptoki/attribute/attribute_match.h"
+#include "common/messages/bytes.h"
 #include "common/wire/transport/call.h"
 #include <pthread.h>
 #include <stdlib.h>
@@ -25,6 +27,7 @@ struct objects {
 	struct table by_id;     /* token objects, which may be found again */
 	struct table carried;   /* session objects, by handle */
 	struct briefs briefs;   /* of token objects */
+	struct iv_registry iv_registry;
 	struct objects_watch *watches;
 	struct released released[RELEASED_MAX]; /* a ring that overwrites its oldest entry */
 	size_t released_next;
@@ -80,8 +83,11 @@ uint32_t object_take_preference(struct object *object)
 struct objects *objects_create(void)
 {
 	struct objects *objects = calloc(1, sizeof *objects);
-	if (objects)
-		pthread_mutex_init(&objects->lock, NULL);
+	if (!objects)
+		return NULL;
+
+	pthread_mutex_init(&objects->lock, NULL);
+	iv_registry_init(&objects->iv_registry);
 	return objects;
 }
 
@@ -91,6 +97,7 @@ void objects_destroy(struct objects *objects)
 		return;
 
 	objects_forget_all(objects);
+	iv_registry_finish(&objects->iv_registry);
 	pthread_mutex_destroy(&objects->lock);
 	free(objects);
 }
@@ -297,7 +304,29 @@ CK_OBJECT_HANDLE objects_learn(struct objects *objects, const Craton__ObjectBrie
 	return objects_learn_found(objects, NULL, brief, index);
 }
 
-static struct object *carried_create(CK_SESSION_HANDLE session, Craton__Object *carried,
+/* AES key wrap is deterministic, so the seal shows that two keys have the same value. Returns false
+ * if memory runs out. */
+static bool set_iv_counters(struct objects *objects, struct object *object,
+                            const struct object *original)
+{
+	const Craton__Object *carried = object->carried;
+	struct brief *brief = object->brief;
+	if (brief->key_type != CKK_AES)
+		return true;
+	if (original) {
+		brief->iv_counters = iv_counters_hold(original->brief->iv_counters);
+		return true;
+	}
+
+	struct bytes name = bytes_of_field(carried->sealed ? carried->sealed->wrapped
+	                                                   : carried->id);
+	brief->iv_counters = iv_counters_share(&objects->iv_registry, name);
+	return brief->iv_counters != NULL;
+}
+
+/* `original` is the object of which `carried` is a copy or a changed version, or NULL. */
+static struct object *carried_create(struct objects *objects, CK_SESSION_HANDLE session,
+                                     const struct object *original, Craton__Object *carried,
                                      uint64_t index)
 {
 	struct object *object = object_create(&carried->id, index);
@@ -311,13 +340,24 @@ static struct object *carried_create(CK_SESSION_HANDLE session, Craton__Object *
 
 	object->session = session;
 	object->carried = carried;
-	return object;
+	if (set_iv_counters(objects, object, original))
+		return object;
+
+	object_release(object);
+	return NULL;
 }
 
 CK_OBJECT_HANDLE objects_carry(struct objects *objects, CK_SESSION_HANDLE session,
                                Craton__Object *carried, uint64_t index)
 {
-	struct object *object = carried_create(session, carried, index);
+	return objects_carry_copy(objects, session, NULL, carried, index);
+}
+
+CK_OBJECT_HANDLE objects_carry_copy(struct objects *objects, CK_SESSION_HANDLE session,
+                                    const struct object *original, Craton__Object *carried,
+                                    uint64_t index)
+{
+	struct object *object = carried_create(objects, session, original, carried, index);
 	if (!object)
 		return CK_INVALID_HANDLE;
 
@@ -330,7 +370,7 @@ CK_OBJECT_HANDLE objects_carry(struct objects *objects, CK_SESSION_HANDLE sessio
 enum err objects_carry_changed(struct objects *objects, const struct object *before,
                                Craton__Object *carried, uint64_t index)
 {
-	struct object *object = carried_create(before->session, carried,
+	struct object *object = carried_create(objects, before->session, before, carried,
 	                                       index > before->index ? index : before->index);
 	if (!object)
 		return ERR_NO_MEMORY;

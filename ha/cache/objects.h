@@ -143,6 +143,11 @@ CK_OBJECT_HANDLE objects_learn(struct objects *objects, const Craton__ObjectBrie
 CK_OBJECT_HANDLE objects_carry(struct objects *objects, CK_SESSION_HANDLE session,
                                Craton__Object *carried, uint64_t index);
 
+/* Works like objects_carry, for a copy of `original`, unless that is NULL. */
+CK_OBJECT_HANDLE objects_carry_copy(struct objects *objects, CK_SESSION_HANDLE session,
+                                    const struct object *original, Craton__Object *carried,
+                                    uint64_t index);
+
 /* Replaces the session object `before` by its changed version `carried`, under the same handle. The
  * new version has to be sent to each member again. The function takes ownership of `carried`, even
  * if it fails.

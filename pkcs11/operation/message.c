@@ -275,31 +275,42 @@ static uint8_t fixed_bits_of(const struct message_parameter *parameter, size_t a
 	return (uint8_t)(0xff00u >> (parameter->fixed_bits % 8));
 }
 
-/* "CKG_GENERATE_COUNTER … by use of an incrementing counter, the initial IV counter is zero." */
-static CK_RV make_counter_iv(struct message_process *message,
-                             const struct message_parameter *parameter, uint8_t *made)
+/* "CKG_GENERATE_COUNTER … by use of an incrementing counter, the initial IV counter is zero." The
+ * counter belongs to the key, because a second operation would otherwise repeat the first one's
+ * IVs. */
+static CK_RV make_counter_iv(const struct object *key, const struct message_parameter *parameter,
+                             uint8_t *made)
 {
-	size_t bits = 8 * parameter->iv_size - parameter->fixed_bits;
-	if (message->made == UINT64_MAX || (bits < 64 && message->made >> bits))
+	struct iv_counters *counters = key->brief->iv_counters;
+	if (!counters)
+		return CKR_MECHANISM_PARAM_INVALID;
+
+	memcpy(made, parameter->iv, parameter->iv_size);
+	enum err err = iv_counters_take_next(counters, made, parameter->iv_size,
+	                                     parameter->fixed_bits);
+	if (err == ERR_TOO_BIG)
 		return CKR_TOKEN_RESOURCE_EXCEEDED;
-	memset(made, 0, parameter->iv_size);
-	for (size_t i = 0; i < 8 && i < parameter->iv_size; i++)
-		made[parameter->iv_size - 1 - i] = (uint8_t)(message->made >> (8 * i));
-	message->made++;
-	return CKR_OK;
+	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* "The value of the non-fixed portion passed must not vary from call to call": applications may
+/* The peer computes this IV from the number of the message, so each operation counts from zero.
+ *
+ * "The value of the non-fixed portion passed must not vary from call to call": applications may
  * pass the generated IV back, so the value of the first message is stored and used for all. */
 static CK_RV make_counter_xor_iv(struct message_process *message,
                                  const struct message_parameter *parameter, uint8_t *made)
 {
+	size_t bits = 8 * parameter->iv_size - parameter->fixed_bits;
+	if (message->made == UINT64_MAX || (bits < 64 && message->made >> bits))
+		return CKR_TOKEN_RESOURCE_EXCEEDED;
 	if (message->made == 0)
 		memcpy(message->mask, parameter->iv, parameter->iv_size);
-	CK_RV rv = make_counter_iv(message, parameter, made);
-	for (size_t i = 0; rv == CKR_OK && i < parameter->iv_size; i++)
-		made[i] ^= message->mask[i];
-	return rv;
+
+	memcpy(made, message->mask, parameter->iv_size);
+	for (size_t i = 0; i < 8 && i < parameter->iv_size; i++)
+		made[parameter->iv_size - 1 - i] ^= (uint8_t)(message->made >> (8 * i));
+	message->made++;
+	return CKR_OK;
 }
 
 static CK_RV make_random_iv(struct session *session, const struct message_parameter *parameter,
@@ -323,7 +334,7 @@ CK_RV message_make_iv(struct session *session, struct message_process *message,
 		rv = make_random_iv(session, parameter, made);
 		break;
 	case CKG_GENERATE_COUNTER:
-		rv = message ? make_counter_iv(message, parameter, made) : rv;
+		rv = message ? make_counter_iv(message->key, parameter, made) : rv;
 		break;
 	case CKG_GENERATE_COUNTER_XOR:
 		rv = message ? make_counter_xor_iv(message, parameter, made) : rv;

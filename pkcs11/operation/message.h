@@ -6,6 +6,7 @@
  * As in the standard, a "process" is everything from C_Message*Init to C_Message*Final. A message
  * "in parts" is one that the application passes with C_*MessageBegin and C_*MessageNext. */
 #pragma once
+#include "ha/cache/iv_counters.h"
 #include "pkcs11/operation/operation.h"
 
 /* The number of kinds of message-based operation. They are the first four values of
@@ -13,7 +14,7 @@
 #define MESSAGE_KINDS 4
 
 /* The largest IV or nonce of a message, in bytes. */
-#define MESSAGE_IV_SIZE_MAX 256
+#define MESSAGE_IV_SIZE_MAX IV_COUNTERS_SIZE_MAX
 
 /* The largest message, in bytes, that can be encrypted or decrypted in several parts. The library
  * collects all parts of such a message in memory. */
@@ -54,8 +55,8 @@ struct message_process {
 	 * decrypted. */
 	struct buf parts;
 
-	/* The number of IVs that the counter has generated so far, which is also the counter's next
-	 * value. */
+	/* The number of IVs that CKG_GENERATE_COUNTER_XOR has generated so far, which is also its
+	 * counter's next value. */
 	uint64_t made;
 
 	/* The IV that the application passed for the first message. With CKG_GENERATE_COUNTER_XOR,
@@ -157,12 +158,13 @@ CK_RV message_parameter_read(CK_MECHANISM_TYPE type, const void *parameter, CK_U
                              struct message_parameter *out);
 
 /* Generates an IV by the method in parameter->generator, and writes it to the application's IV
- * buffer. It does nothing for CKG_NO_GENERATE. `message` holds the counter, and is NULL outside a
- * message-based process, as in C_WrapKeyAuthenticated.
+ * buffer. It does nothing for CKG_NO_GENERATE. `message` is NULL outside a message-based
+ * process, as in C_WrapKeyAuthenticated.
  *
  * Returns CKR_MECHANISM_PARAM_INVALID if the generator is unknown, or if a random IV would have
- * fewer than 64 random bits. It returns the same for a counter without `message`, because that
- * counter would repeat. Returns CKR_TOKEN_RESOURCE_EXCEEDED if the counter is used up. */
+ * fewer than 64 random bits. It returns the same for a counter without `message`, and for
+ * CKG_GENERATE_COUNTER with a token key or its copy, because these counters would repeat. Returns
+ * CKR_TOKEN_RESOURCE_EXCEEDED if the counter is used up. */
 CK_RV message_make_iv(struct session *session, struct message_process *message,
                       const struct message_parameter *parameter);
 

@@ -44,13 +44,13 @@ static void note_loaded(struct session *session, CK_OBJECT_HANDLE handle)
 	object_release(object);
 }
 
-static CK_OBJECT_HANDLE add_session_object(struct session *session, Craton__Object *carried,
-                                           uint64_t index)
+static CK_OBJECT_HANDLE add_session_object(struct session *session, const struct object *original,
+                                           Craton__Object *carried, uint64_t index)
 {
 	bool ends_with_login = is_private(carried->attributes, carried->n_attributes);
 	session->has_objects = true;
-	CK_OBJECT_HANDLE handle = objects_carry(session->library->objects, session->handle, carried,
-	                                        index);
+	CK_OBJECT_HANDLE handle = objects_carry_copy(session->library->objects, session->handle,
+	                                             original, carried, index);
 
 	if (session->loaded_at)
 		note_loaded(session, handle);
@@ -80,8 +80,8 @@ static CK_OBJECT_HANDLE add_destroyed_object(struct session *session, const Crat
 	return add_token_object(session, created->list[place], reply->index);
 }
 
-CK_RV session_take_object(struct session *session, Craton__Reply *reply, CK_OBJECT_CLASS class,
-                          CK_OBJECT_HANDLE *handle)
+static CK_RV take_object(struct session *session, Craton__Reply *reply, CK_OBJECT_CLASS class,
+                         const struct object *original, CK_OBJECT_HANDLE *handle)
 {
 	Craton__Created *created = reply->created;
 	*handle = CK_INVALID_HANDLE;
@@ -97,7 +97,7 @@ CK_RV session_take_object(struct session *session, Craton__Reply *reply, CK_OBJE
 		if (!carried || !is_of_class(carried->attributes, carried->n_attributes, class))
 			continue;
 		created->carried[i] = NULL;
-		*handle = add_session_object(session, carried, reply->index);
+		*handle = add_session_object(session, original, carried, reply->index);
 	}
 
 	if (!*handle)
@@ -108,13 +108,25 @@ CK_RV session_take_object(struct session *session, Craton__Reply *reply, CK_OBJE
 	return CKR_OK;
 }
 
+CK_RV session_take_object(struct session *session, Craton__Reply *reply, CK_OBJECT_CLASS class,
+                          CK_OBJECT_HANDLE *handle)
+{
+	return take_object(session, reply, class, NULL, handle);
+}
+
 CK_RV session_create_object(struct session *session, struct request *request,
                             CK_OBJECT_HANDLE *handle)
+{
+	return session_create_copy(session, request, NULL, handle);
+}
+
+CK_RV session_create_copy(struct session *session, struct request *request,
+                          const struct object *original, CK_OBJECT_HANDLE *handle)
 {
 	Craton__Reply *reply;
 	CK_RV rv = session_create_objects(session, request, &reply);
 	if (rv == CKR_OK)
-		rv = session_take_object(session, reply, ANY_CLASS, handle);
+		rv = take_object(session, reply, ANY_CLASS, original, handle);
 	reply_free(reply);
 	return rv;
 }

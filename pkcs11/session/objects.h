@@ -25,6 +25,10 @@ CK_RV session_take_object(struct session *session, Craton__Reply *reply, CK_OBJE
 CK_RV session_create_object(struct session *session, struct request *request,
                             CK_OBJECT_HANDLE *handle);
 
+/* Works like session_create_object, for a request that copies `original`. */
+CK_RV session_create_copy(struct session *session, struct request *request,
+                          const struct object *original, CK_OBJECT_HANDLE *handle);
+
 /* Requests the `count` attributes in `types` of `object` from a member. A session object is sent
  * along with the request. On CKR_OK, `*reply` has a GetAttributesReply body, and the caller frees
  * it with reply_free. The errors are those of request_send. */

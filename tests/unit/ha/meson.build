@@ -1,5 +1,5 @@
 unit_programs += { 'ha': { 'needs': [declare_dependency(link_with: fake_node_lib), ha_dep, stepped_clock_dep], 'files': [
-  'brief', 'call', 'changing_group', 'cluster_choice', 'connecting', 'connection', 'creation_time', 'distance', 'endpoints', 'era', 'group', 'hedge', 'holder_route', 'leader_route', 'member', 'membership',
+  'brief', 'call', 'changing_group', 'cluster_choice', 'connecting', 'connection', 'creation_time', 'distance', 'endpoints', 'era', 'group', 'hedge', 'holder_route', 'iv_counters', 'leader_route', 'member', 'membership',
   'multipart', 'mutations', 'own_delay', 'recovery', 'request', 'storm', 'table', 'window',
 ] } }
 unit_programs += { 'ha-real-clock': { 'needs': [declare_dependency(link_with: fake_node_lib), ha_dep, certificates_support_dep], 'files': [

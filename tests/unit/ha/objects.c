@@ -329,7 +329,34 @@ static void found_object_takes_at_most_256_bytes(void)
 	attribute_list_finish(&list);
 }
 
-TESTS("ha objects", SAY(object_found_again_keeps_its_handle), SAY(object_found_by_two_threads_has_one_handle), SAY(looked_up_object_does_not_change),
+static struct iv_counters *carry_aes_key(struct objects *objects, uint8_t n, const char *wrapped)
+{
+	Craton__Object *carried = make_carried(n, false);
+	struct attribute_list list = { carried->attributes, carried->n_attributes };
+	attribute_list_set_ulong(&list, CKA_KEY_TYPE, CKK_AES);
+	carried->attributes = list.items;
+	carried->n_attributes = list.count;
+	carried->sealed = malloc(sizeof *carried->sealed);
+	craton__sealed__init(carried->sealed);
+	carried->sealed->wrapped = (ProtobufCBinaryData){ strlen(wrapped), (uint8_t *)strdup(wrapped) };
+
+	struct object *object = objects_look_up(objects, objects_carry(objects, 10, carried, 3));
+	struct iv_counters *counters = object->brief->iv_counters;
+	object_release(object);
+	return counters;
+}
+
+static void session_keys_with_one_seal_share_their_iv_counters(void)
+{
+	struct objects *objects = objects_create();
+	struct iv_counters *counters = carry_aes_key(objects, 1, "one value");
+	CU_ASSERT_PTR_EQUAL(carry_aes_key(objects, 2, "one value"), counters);
+	CU_ASSERT(carry_aes_key(objects, 3, "another value") != counters);
+	objects_destroy(objects);
+}
+
+TESTS("ha objects", SAY(session_keys_with_one_seal_share_their_iv_counters),
+	SAY(object_found_again_keeps_its_handle), SAY(object_found_by_two_threads_has_one_handle), SAY(looked_up_object_does_not_change),
 	SAY(reply_of_a_member_that_is_behind_changes_nothing), SAY(report_of_destruction_outlives_an_update),
 	SAY(handle_is_never_given_to_another_object), SAY(session_objects_end_with_their_session),
 	SAY(session_object_is_wiped_at_its_end), SAY(handles_of_private_objects_end_with_the_login), SAY(session_objects_are_found_in_order_of_creation), SAY(changed_session_object_keeps_its_handle_and_is_shown_again),

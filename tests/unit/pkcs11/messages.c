@@ -29,7 +29,7 @@ static CK_RV decrypt(CK_SESSION_HANDLE s)
 static CK_SESSION_HANDLE start(CK_OBJECT_HANDLE *key)
 {
 	CK_SESSION_HANDLE s = module_start();
-	*key = make_aes(s, true, "key");
+	*key = make_aes(s, false, "key");
 	EXPECT(C_MessageEncryptInit(s, &aes_gcm, *key), CKR_OK);
 	EXPECT(C_MessageDecryptInit(s, &aes_gcm, *key), CKR_OK);
 	return s;
@@ -312,7 +312,60 @@ static void bad_argument_ends_the_message_and_not_the_process(void)
 	module_stop();
 }
 
-TESTS("pkcs11 messages", SAY(the_tag_is_apart_and_what_was_changed_is_not_opened), SAY(counters_count_in_the_bits_that_are_not_fixed),
+/* Encrypts one message in an operation of its own. */
+static CK_RV encrypt_once(CK_SESSION_HANDLE s, CK_OBJECT_HANDLE key, CK_GENERATOR_FUNCTION generator)
+{
+	prepare(generator, 32);
+	EXPECT(C_MessageEncryptInit(s, &aes_gcm, key), CKR_OK);
+	CK_RV rv = encrypt(s, cipher, &(CK_ULONG){ sizeof cipher });
+	EXPECT(C_MessageEncryptFinal(s), CKR_OK);
+	return rv;
+}
+
+static int count_once(CK_SESSION_HANDLE s, CK_OBJECT_HANDLE key)
+{
+	EXPECT(encrypt_once(s, key, CKG_GENERATE_COUNTER), CKR_OK);
+	return iv[11];
+}
+
+static void counter_of_a_session_key_goes_on_in_other_operations_sessions_and_copies(void)
+{
+	CK_SESSION_HANDLE s = module_start(), other;
+	CK_SESSION_INFO info;
+	CK_OBJECT_HANDLE key = make_aes(s, false, "key"), copy;
+	EXPECT(C_GetSessionInfo(s, &info), CKR_OK);
+	EXPECT(C_OpenSession(info.slotID, CKF_SERIAL_SESSION, NULL, NULL, &other), CKR_OK);
+	EXPECT(C_CopyObject(s, key, NULL, 0, &copy), CKR_OK);
+
+	CHECK_EQUAL(count_once(s, key), 0);
+	CHECK_EQUAL(count_once(s, key), 1);
+	CHECK_EQUAL(count_once(other, key), 2);
+	EXPECT(C_SetAttributeValue(s, key, &(CK_ATTRIBUTE){ CKA_LABEL, aad, 2 }, 1), CKR_OK);
+	CHECK_EQUAL(count_once(s, key), 3);
+	EXPECT(C_DestroyObject(s, key), CKR_OK);
+	CHECK_EQUAL(count_once(s, copy), 4);
+	CHECK_EQUAL(count_once(s, make_aes(s, false, "another")), 0);
+	module_stop();
+}
+
+static void token_key_and_its_copies_refuse_the_counter_but_not_counter_xor(void)
+{
+	CK_SESSION_HANDLE s = module_start();
+	CK_OBJECT_HANDLE keys[3] = { make_aes(s, true, "key") };
+	EXPECT(C_CopyObject(s, keys[0], &(CK_ATTRIBUTE){ CKA_TOKEN, &(CK_BBOOL){ CK_FALSE }, 1 }, 1, &keys[1]), CKR_OK);
+	EXPECT(C_CopyObject(s, keys[1], NULL, 0, &keys[2]), CKR_OK);
+
+	for (size_t i = 0; i < COUNT(keys); i++) {
+		EXPECT(encrypt_once(s, keys[i], CKG_GENERATE_COUNTER), CKR_MECHANISM_PARAM_INVALID);
+		EXPECT(encrypt_once(s, keys[i], CKG_GENERATE_COUNTER_XOR), CKR_OK);
+		CHECK_EQUAL(iv[11], 0xa5);
+	}
+	module_stop();
+}
+
+TESTS("pkcs11 messages", SAY(counter_of_a_session_key_goes_on_in_other_operations_sessions_and_copies),
+	SAY(token_key_and_its_copies_refuse_the_counter_but_not_counter_xor),
+	SAY(the_tag_is_apart_and_what_was_changed_is_not_opened), SAY(counters_count_in_the_bits_that_are_not_fixed),
 	SAY(a_counter_goes_over_the_first_iv), SAY(random_ivs_come_from_a_member_and_differ), SAY(lengths_are_known_and_cost_no_iv),
 	SAY(in_parts_is_the_same_as_at_once), SAY(an_empty_message_has_a_tag), SAY(an_iv_that_the_token_makes_is_the_messages), SAY(many_messages_are_signed_and_verified),
 	SAY(what_makes_no_sense_is_refused), SAY(the_mechanism_list_says_what_does_messages),
