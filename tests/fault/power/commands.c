@@ -120,6 +120,8 @@ static void check_escrow(unsigned acknowledged)
 		                   fake_slot_get(fake_slot->count, CKA_VALUE)->value,
 		                   FAKE_KEY_SIZE),
 		            0);
+	if (fake_slot_count_stored())
+		CHECK_EQUAL(command_measure_file(runner_list("escrow/*.escrow.spare")), 256);
 }
 
 static void key_is_stored_only_when_its_escrow_file_survives(void)

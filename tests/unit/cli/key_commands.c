@@ -262,11 +262,12 @@ static void escrowed_key_is_protected_and_its_file_private(void)
 	CHECK_EQUAL(fake_slot_count_stored(), 1);
 	CHECK_FLAGS(1, CK_TRUE, CKA_PRIVATE, CKA_SENSITIVE); /* the extractable original */
 	CHECK_FLAGS(1, CK_FALSE, CKA_TOKEN, CKA_ENCRYPT, CKA_DECRYPT);
-	check_master(3);
+	check_master(4); /* after the recipient's key for each encryption */
 	CHECK_EQUAL(runner_read_mode("escrow"), 0700);
-	CHECK_EQUAL(runner_read_mode(runner_list("escrow/*")), 0600);
-	CHECK_EQUAL(memcmp(runner_read(runner_list("escrow/*")), fake_slot_get(3, CKA_VALUE)->value,
-	                   FAKE_KEY_SIZE),
+	CHECK_EQUAL(runner_read_mode(runner_list("escrow/*.escrow")), 0600);
+	CHECK_EQUAL(runner_read_mode(runner_list("escrow/*.escrow.spare")), 0600);
+	CHECK_EQUAL(memcmp(runner_read(runner_list("escrow/*.escrow")),
+	                   fake_slot_get(4, CKA_VALUE)->value, FAKE_KEY_SIZE),
 	            0);
 	runner_check("key rotate master", 1, "is in escrow");
 	CHECK_EQUAL(fake_slot_count_stored(), 1);
@@ -289,7 +290,7 @@ static void rotation_ends_with_a_whole_file_for_its_own_recipient(void)
 {
 	for (int is_cut_off = 0; is_cut_off < 2; is_cut_off++) {
 		begin_with_file();
-		fake_slot->changes_until_failure = 6;
+		fake_slot->changes_until_failure = 8;
 		runner_check("key rotate master --escrow recipient", 1, "unfinished");
 		fake_slot->changes_until_failure = 0;
 		if (is_cut_off)

@@ -64,6 +64,7 @@ static CK_RV create_file_at_login(CK_SESSION_HANDLE session, CK_USER_TYPE user, 
                                   CK_ULONG size)
 {
 	runner_write("file", "foreign");
+	runner_write("file.spare", "foreign");
 	return fake_slot_defaults.C_Login(session, user, pin, size);
 }
 
@@ -74,10 +75,11 @@ static void check_export_beside_new_file(void)
 
 	runner_check(EXPORT " --output file", 1, "file exists");
 	CU_ASSERT_STRING_EQUAL(runner_read("file"), "foreign");
-	CU_ASSERT_STRING_EQUAL(runner_list("file*"), "file");
+	CU_ASSERT_STRING_EQUAL(runner_read("file.spare"), "foreign");
+	CU_ASSERT_STRING_EQUAL(runner_list("file*"), "file file.spare");
 
 	runner_check(EXPORT " --output other", 0, "exported");
-	CU_ASSERT_STRING_EQUAL(runner_list("other*"), "other");
+	CU_ASSERT_STRING_EQUAL(runner_list("other*"), "other other.spare");
 }
 
 static void export_keeps_a_file_that_has_just_appeared(void)
@@ -88,6 +90,13 @@ static void export_keeps_a_file_that_has_just_appeared(void)
 	failing_call = "renameat2";
 	check_export_beside_new_file();
 	failing_call = "";
+}
+
+static void export_without_a_file_prints_its_spare(void)
+{
+	begin_with_extractable_key();
+	runner_check(EXPORT " >file", 0, "a spare in Base64");
+	runner_check(EXPORT " --json", 0, "\"wrapped_spare\"");
 }
 
 static void key_that_does_not_reach_stdout_is_an_error(void)
@@ -166,6 +175,7 @@ static void rewrap_takes_only_a_regular_file_of_a_possible_size(void)
 
 TESTS_WITH("cli: key files", NULL, end_case, SAY(unusable_output_is_refused_before_the_login),
            SAY(export_keeps_a_file_that_has_just_appeared),
+           SAY(export_without_a_file_prints_its_spare),
            SAY(key_that_does_not_reach_stdout_is_an_error),
            SAY(rewrap_leaves_the_file_after_a_failed_step),
            SAY(rewrap_leaves_a_file_whose_access_list_cannot_be_copied),

@@ -171,6 +171,7 @@ static void print_json(const struct key_create_task *creation, const struct key_
 	json_put_text(document, "id", key_id_format(&version->id).text);
 	json_put_text(document, "uri", uri);
 	json_put(document, "escrow", file ? json_from_text(file->path) : json_null());
+	json_put(document, "escrow_spare", escrow_format_spare(file));
 	json_put(document, "escrow_recipient",
 	         file ? json_from_text(creation->escrow.recipient.description) : json_null());
 	json_put_bool(document, "extractable", creation->order.is_extractable);
@@ -204,6 +205,9 @@ static void print_text(const struct key_create_task *creation, const struct key_
 		       "rsa_oaep_md:%s -inkey PRIVATE.pem -in %s\n",
 		       creation->escrow.recipient.description, file->hash,
 		       shell_word_quote(file->path).text);
+	if (file && file->has_spare)
+		printf("Keep its spare too. It opens in the same way, should the first fail: %s\n",
+		       file->spare_path);
 }
 
 static void print_advice(const struct key_create_task *creation,

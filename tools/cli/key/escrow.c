@@ -46,6 +46,7 @@ static void name_file(const struct escrow *escrow, const char *label, const stru
 	snprintf(out->path, sizeof out->path, "%s/%s-%.*s-%.8s.%s.escrow", escrow->folder, word,
 	         2 * VERSION_ID_SIZE, key_id_format(id).text,
 	         hex_format(escrow->recipient.hash, 4).text, hash);
+	snprintf(out->spare_path, sizeof out->spare_path, "%s" RECIPIENT_SPARE_ENDING, out->path);
 	out->hash = hash;
 }
 
@@ -55,6 +56,7 @@ bool escrow_find_file(const struct escrow *escrow, const char *label, const stru
 	struct stat status;
 	for (size_t i = 0; hashes[i]; i++) {
 		name_file(escrow, label, id, hashes[i]->name, out);
+		out->has_spare = access(out->spare_path, F_OK) == 0;
 		if (stat(out->path, &status) == 0 &&
 		    (size_t)status.st_size == escrow->recipient.modulus_size)
 			return true;
@@ -62,44 +64,75 @@ bool escrow_find_file(const struct escrow *escrow, const char *label, const stru
 	return false;
 }
 
+json_t *escrow_format_spare(const struct escrow_file *file)
+{
+	return file && file->has_spare ? json_from_text(file->spare_path) : json_null();
+}
+
 void escrow_remove_file(const struct escrow *escrow, const char *label, const struct key_id *id)
 {
 	struct escrow_file file;
-	if (escrow_find_file(escrow, label, id, &file))
-		unlink(file.path);
+	if (!escrow_find_file(escrow, label, id, &file))
+		return;
+
+	unlink(file.path);
+	unlink(file.spare_path);
 }
+
+/* ---- writing */
+
+struct escrow_content {
+	struct buf first, spare;
+	const struct oaep_hash *hash;
+};
 
 /* Tokens have no common code for a hash that they lack, so any refusal leads to the next hash. The
  * first refusal is returned. */
 static CK_RV wrap_key(const struct escrow *escrow, const struct key_session *session,
-                      CK_OBJECT_HANDLE key, uint8_t *out, const char **name)
+                      CK_OBJECT_HANDLE key, struct escrow_content *out)
 {
-	CK_RV first = CKR_OK;
-	for (size_t i = 0; hashes[i]; i++) {
-		struct buf wrapped = { .data = NULL };
-		CK_RV rv = recipient_wrap_key(&escrow->recipient, session, hashes[i], key,
-		                              &wrapped);
-		if (rv == CKR_OK)
-			memcpy(out, wrapped.data, wrapped.size);
-		buf_finish(&wrapped);
+	const struct key_recipient *recipient = &escrow->recipient;
+	CK_RV refusal = CKR_OK;
 
-		*name = hashes[i]->name;
+	for (size_t i = 0; hashes[i]; i++) {
+		out->hash = hashes[i];
+		CK_RV rv = recipient_wrap_key(recipient, session, out->hash, key, &out->first);
 		if (rv == CKR_OK)
-			return rv;
-		first = first ? first : rv;
+			return recipient_wrap_key(recipient, session, out->hash, key, &out->spare);
+		refusal = refusal ? refusal : rv;
 	}
-	return first;
+	return refusal;
 }
 
-enum err escrow_write_file(const struct escrow *escrow, const struct key_session *session,
-                           CK_OBJECT_HANDLE key, const char *label, const struct key_id *id,
+static enum err save_file(const char *path, const struct buf *content, struct complaint *complaint)
+{
+	if (file_write(path, content->data, content->size, 0600) == ERR_OK)
+		return ERR_OK;
+	return complain(complaint, ERR_IO,
+	                "no key was made, because %s cannot be written: %s; choose another "
+	                "folder with --folder",
+	                path, file_strerror(errno));
+}
+
+/* The spare comes first, because a later run takes the escrow file as the sign that both exist. */
+static enum err save_files(const struct escrow_file *file, const struct escrow_content *content,
                            struct complaint *complaint)
 {
-	uint8_t wrapped[RECIPIENT_BITS_MAX / 8];
-	size_t size = escrow->recipient.modulus_size;
-	struct escrow_file file;
-	const char *hash = NULL;
-	CK_RV rv = wrap_key(escrow, session, key, wrapped, &hash);
+	enum err err = save_file(file->spare_path, &content->spare, complaint);
+	if (err == ERR_OK)
+		err = save_file(file->path, &content->first, complaint);
+	if (err != ERR_OK) {
+		unlink(file->path);
+		unlink(file->spare_path);
+	}
+	return err;
+}
+
+static enum err wrap_and_record(const struct escrow *escrow, const struct key_session *session,
+                                CK_OBJECT_HANDLE key, struct escrow_content *out,
+                                struct complaint *complaint)
+{
+	CK_RV rv = wrap_key(escrow, session, key, out);
 	if (rv != CKR_OK)
 		return key_explain(rv, complaint,
 		                   "no key was made, because it cannot be wrapped with RSA-OAEP "
@@ -109,15 +142,22 @@ enum err escrow_write_file(const struct escrow *escrow, const struct key_session
 	struct path recipient = path_format("escrow for %s", escrow->recipient.description);
 	enum record_state record = RECORD_UNNEEDED;
 	rv = export_record_write(session, key, recipient.text, &record);
-	if (rv != CKR_OK)
-		return key_explain(rv, complaint,
-		                   "no key was made, because the slot refuses its export");
+	return key_explain(rv, complaint, "no key was made, because the slot refuses its export");
+}
 
-	name_file(escrow, label, id, hash, &file);
-	if (file_write(file.path, wrapped, size, 0600) != ERR_OK)
-		return complain(complaint, ERR_IO,
-		                "no key was made, because %s cannot be written: %s; choose another "
-		                "folder with --folder",
-		                file.path, file_strerror(errno));
-	return ERR_OK;
+enum err escrow_write_file(const struct escrow *escrow, const struct key_session *session,
+                           CK_OBJECT_HANDLE key, const char *label, const struct key_id *id,
+                           struct complaint *complaint)
+{
+	struct escrow_content content = { .hash = hashes[0] };
+	enum err err = wrap_and_record(escrow, session, key, &content, complaint);
+	if (err == ERR_OK) {
+		struct escrow_file file;
+		name_file(escrow, label, id, content.hash->name, &file);
+		err = save_files(&file, &content, complaint);
+	}
+
+	buf_finish(&content.first);
+	buf_finish(&content.spare);
+	return err;
 }

@@ -1,9 +1,11 @@
 /*
  * An escrow file is a copy of a secret key, wrapped with RSA-OAEP for a recipient whose private key
  * is kept outside the cluster. The file holds only the ciphertext, so `openssl pkeyutl -decrypt`
- * can open it.
+ * can open it. A spare file beside it has a second encryption, in case the token has got the first
+ * wrong. Files of releases up to 0.6.0 have no spare.
  */
 #pragma once
+#include "common/base/text/json_result.h"
 #include "tools/cli/key/recipient.h"
 #include "tools/keys/version.h"
 #include <limits.h>
@@ -27,6 +29,10 @@ struct escrow_file {
 	/* The file's path, which has the form FOLDER/LABEL-ID-RECIPIENT.HASH.escrow. */
 	char path[PATH_MAX + 128];
 
+	/* The spare's path. escrow_find_file sets `has_spare` if that file exists. */
+	char spare_path[PATH_MAX + 128 + sizeof RECIPIENT_SPARE_ENDING];
+	bool has_spare;
+
 	/* The hash function that OAEP has used, by its name in OpenSSL. */
 	const char *hash;
 };
@@ -38,16 +44,19 @@ struct escrow_file {
 bool escrow_find_file(const struct escrow *escrow, const char *label, const struct key_id *id,
                       struct escrow_file *out);
 
+/* Returns the spare's path for --json, or null if there is no spare. `file` may be NULL. */
+json_t *escrow_format_spare(const struct escrow_file *file);
+
 /*
- * Wraps `key`, which must be extractable, for the recipient, and writes the escrow file. When it
- * returns ERR_OK, the file has been synced to the disk.
+ * Wraps `key`, which must be extractable, for the recipient, and writes the escrow file and its
+ * spare. When it returns ERR_OK, both have been synced to the disk.
  */
 enum err escrow_write_file(const struct escrow *escrow, const struct key_session *session,
                            CK_OBJECT_HANDLE key, const char *label, const struct key_id *id,
                            struct complaint *complaint);
 
 /*
- * Deletes the escrow file of a key version, if it exists. Use it only for a version that was never
- * stored in the slot, or never activated.
+ * Deletes the escrow file of a key version and its spare, if they exist. Use it only for a version
+ * that was never stored in the slot, or never activated.
  */
 void escrow_remove_file(const struct escrow *escrow, const char *label, const struct key_id *id);

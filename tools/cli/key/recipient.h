@@ -32,6 +32,10 @@ enum err recipient_parse_file(struct bytes content, const char *source, struct k
 enum err recipient_read_file(const char *path, struct key_recipient *out,
                              struct complaint *complaint);
 
+/* Only the recipient can check an encryption, so a key is wrapped for it twice. The second result
+ * is the spare. The name of its file is that of the first with this ending. */
+#define RECIPIENT_SPARE_ENDING ".spare"
+
 /* Wraps the secret `key` for the recipient with RSA-OAEP. `out` is as for wrapping_wrap_key. */
 CK_RV recipient_wrap_key(const struct key_recipient *recipient, const struct key_session *session,
                          const struct oaep_hash *hash, CK_OBJECT_HANDLE key, struct buf *out);

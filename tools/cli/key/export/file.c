@@ -13,6 +13,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+/* Two encryptions of the key. They share no step, so a wrong result spoils only one. */
+struct export_content {
+	struct buf first, spare;
+	enum node_exposure exposure;
+};
+
 /* ---- Options */
 
 /* The default never depends on the tokens, because the recipient must be told the hash. SHA-1 is
@@ -37,6 +43,11 @@ static bool has_file(const struct options *options)
 {
 	const char *path = options->output;
 	return path && strcmp(path, "-") != 0 && strcmp(path, "/dev/stdout") != 0;
+}
+
+static struct path name_spare(const struct options *options)
+{
+	return path_format("%s" RECIPIENT_SPARE_ENDING, options->output);
 }
 
 static enum err report_file_error(const char *path, int number, struct complaint *complaint)
@@ -78,8 +89,10 @@ enum err export_check_file_options(const struct options *options, struct complai
 		                "--oaep-hash %s: give sha1, sha256, sha384 or sha512",
 		                options->oaep_hash);
 
-	if (has_file(options))
-		return check_file(options->output, options->force, complaint);
+	if (has_file(options)) {
+		enum err err = check_file(options->output, options->force, complaint);
+		return err == ERR_OK ? check_file(name_spare(options).text, true, complaint) : err;
+	}
 	if (!options->json && isatty(STDOUT_FILENO))
 		return complain(
 			complaint, ERR_USAGE,
@@ -100,30 +113,55 @@ static enum err write_file(const char *path, bool may_replace, const struct buf 
 	return ERR_OK;
 }
 
-static enum err put_base64(const struct buf *content, struct complaint *complaint)
+/* An old spare is replaced even without --force, because it would pass for that of the new file.
+ * The output is checked again first, since another export may have written both by now. */
+static enum err write_files(const struct options *options, const struct export_content *content,
+                            struct complaint *complaint)
+{
+	struct path spare = name_spare(options);
+	enum err err = check_file(options->output, options->force, complaint);
+	if (err == ERR_OK)
+		err = write_file(spare.text, true, &content->spare, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	err = write_file(options->output, options->force, &content->first, complaint);
+	if (err != ERR_OK)
+		unlink(spare.text);
+	return err;
+}
+
+/* Puts `content` in Base64 into the JSON field `name`, or without a name on stderr. */
+static enum err put_base64(const char *name, const struct buf *content, struct complaint *complaint)
 {
 	char *text = malloc(EVP_ENCODE_LENGTH(content->size));
 	if (!text)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 
 	EVP_EncodeBlock((unsigned char *)text, content->data, (int)content->size);
-	json_put_text(json_result(), "wrapped", text);
+	if (name)
+		json_put_text(json_result(), name, text);
+	else
+		fprintf(stderr, "a spare in Base64, should the export not open:\n%s\n", text);
 	free(text);
 	return ERR_OK;
 }
 
-static enum err write_content(const struct options *options, const struct buf *content,
+static enum err write_content(const struct options *options, const struct export_content *content,
                               struct complaint *complaint)
 {
 	if (has_file(options))
-		return write_file(options->output, options->force, content, complaint);
-	if (options->json)
-		return put_base64(content, complaint);
+		return write_files(options, content, complaint);
+	if (options->json) {
+		enum err err = put_base64("wrapped", &content->first, complaint);
+		return err == ERR_OK ? put_base64("wrapped_spare", &content->spare, complaint)
+		                     : err;
+	}
 
-	if (!file_write_all(STDOUT_FILENO, content->data, content->size) ||
+	if (!file_write_all(STDOUT_FILENO, content->first.data, content->first.size) ||
 	    !output_sync(STDOUT_FILENO, "/dev/stdout"))
 		return report_file_error("stdout", errno, complaint);
-	return ERR_OK;
+	return put_base64(NULL, &content->spare, complaint);
 }
 
 static void report_file(const struct exported_key *key, const struct rsa_wrap_request *request,
@@ -135,6 +173,9 @@ static void report_file(const struct exported_key *key, const struct rsa_wrap_re
 	fprintf(out, "exported the %s key %s to %s\n", key_describe_type(key->found).text,
 	        key_describe_label(key->object).text, path ? path : "stdout");
 	fprintf(out, "  for:    %s\n", request->recipient->description);
+	if (path)
+		fprintf(out, "  spare:  %s, should the first file not open\n",
+		        name_spare(key->options).text);
 	fprintf(out, "  format: %s %s for OAEP and MGF1\n",
 	        request->is_plain ? "CKM_RSA_PKCS_OAEP with"
 	                          : "CKM_RSA_AES_KEY_WRAP with AES-256, and",
@@ -154,17 +195,30 @@ static void report_file(const struct exported_key *key, const struct rsa_wrap_re
 
 	json_t *result = json_result();
 	json_put(result, "output", path ? json_from_text(path) : json_null());
+	json_put(result, "output_spare",
+	         path ? json_from_text(name_spare(key->options).text) : json_null());
 	json_put_text(result, "recipient", request->recipient->description);
 	json_put_text(result, "format", request->is_plain ? "rsa-oaep" : "rsa-aes");
 	json_put_text(result, "oaep_hash", request->hash->name);
 	json_put_bool(result, "in_host_memory", request->is_on_host);
 }
 
-/* The session's latest call must be the one that has wrapped the key into `content`. */
-static enum err deliver_key(const struct exported_key *key, const struct rsa_wrap_request *request,
-                            const struct buf *content, struct complaint *complaint)
+static enum err wrap_once(const struct exported_key *key, const struct rsa_wrap_request *request,
+                          struct buf *out, enum node_exposure *worst, struct complaint *complaint)
 {
+	enum err err = rsa_wrap_key(request, out, complaint);
+	if (err != ERR_OK)
+		return err;
+
 	enum node_exposure exposure = exposure_judge_call(key->session, &key->object->attributes);
+	if (exposure > *worst)
+		*worst = exposure;
+	return ERR_OK;
+}
+
+static enum err deliver_key(const struct exported_key *key, const struct rsa_wrap_request *request,
+                            const struct export_content *content, struct complaint *complaint)
+{
 	struct path recipient = path_format("file for %s", request->recipient->description);
 	enum record_state record = RECORD_UNNEEDED;
 
@@ -174,9 +228,26 @@ static enum err deliver_key(const struct exported_key *key, const struct rsa_wra
 		err = write_content(key->options, content, complaint);
 
 	if (err == ERR_OK)
-		report_file(key, request, exposure, record);
-	else
-		export_report_exposure(exposure, stderr);
+		report_file(key, request, content->exposure, record);
+	return err;
+}
+
+static enum err wrap_and_deliver(const struct exported_key *key,
+                                 const struct rsa_wrap_request *request,
+                                 struct complaint *complaint)
+{
+	struct export_content content = { .exposure = NODE_EXPOSURE_NONE };
+	enum err err = wrap_once(key, request, &content.first, &content.exposure, complaint);
+	bool is_wrapped = err == ERR_OK;
+	if (err == ERR_OK)
+		err = wrap_once(key, request, &content.spare, &content.exposure, complaint);
+	if (err == ERR_OK)
+		err = deliver_key(key, request, &content, complaint);
+	if (err != ERR_OK && is_wrapped)
+		export_report_exposure(content.exposure, stderr);
+
+	buf_finish(&content.first);
+	buf_finish(&content.spare);
 	return err;
 }
 
@@ -202,11 +273,5 @@ enum err export_write_file(const struct options *options, struct catalog *catalo
 		.is_plain = is_plain_oaep(options),
 		.secret_size = attribute_list_ulong(&key.object->attributes, CKA_VALUE_LEN, 0),
 	};
-	struct buf content = { .data = NULL };
-	err = rsa_wrap_key(&request, &content, complaint);
-	if (err == ERR_OK)
-		err = deliver_key(&key, &request, &content, complaint);
-
-	buf_finish(&content);
-	return err;
+	return wrap_and_deliver(&key, &request, complaint);
 }

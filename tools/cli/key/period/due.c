@@ -262,7 +262,7 @@ static void print_outcome(const struct due_key *key)
 		printf("\"%s\" is retired or unfinished, so it is never due\n", key->name);
 }
 
-static void put_outcome(const struct due_key *key, const char *escrow_path)
+static void put_outcome(const struct due_key *key, const struct escrow_file *file)
 {
 	static const char *const words[] = {
 		[OUTCOME_NOT_DUE] = "not-due",
@@ -278,7 +278,8 @@ static void put_outcome(const struct due_key *key, const char *escrow_path)
 	json_put(entry, "reason", has_reason ? json_from_text(key->reason.text) : json_null());
 	json_put_unsigned(entry, "version", key->present.number);
 	json_put_text(entry, "id", key_id_format(&key->present.id).text);
-	json_put(entry, "escrow", escrow_path ? json_from_text(escrow_path) : json_null());
+	json_put(entry, "escrow", file ? json_from_text(file->path) : json_null());
+	json_put(entry, "escrow_spare", escrow_format_spare(file));
 	period_put_json(entry, &key->schedule);
 	json_append(json_result_list("keys"), entry);
 }
@@ -289,13 +290,15 @@ static void report_key(const struct key_create_task *task, const struct due_key 
 	bool has_file = key->outcome == OUTCOME_ROTATED && task->run.escrow == ESCROW_WANTED &&
 	                escrow_find_file(&task->escrow, key->name, &key->present.id, &file);
 
-	put_outcome(key, has_file ? file.path : NULL);
+	put_outcome(key, has_file ? &file : NULL);
 	print_outcome(key);
 	if (has_file)
 		printf("Keep its escrow file outside the cluster: %s\n", file.path);
 	else if (key->outcome == OUTCOME_ROTATED && task->options->escrow &&
 	         !key->present.is_escrowed)
 		printf("It gets no escrow file, because it was not in escrow.\n");
+	if (has_file && file.has_spare)
+		printf("Keep the spare too: %s\n", file.spare_path);
 	fflush(stdout);
 
 	if (key->outcome == OUTCOME_NOT_DUE && key->schedule.period_s && key->present.is_escrowed &&
