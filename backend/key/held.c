@@ -4,6 +4,7 @@
 #include "backend/key/format/key_info.h"
 #include "backend/key/make/learn.h"
 #include "backend/key/seal_private.h"
+#include "backend/token/answer.h"
 #include "common/base/array.h"
 #include "common/messages/bytes.h"
 #include "common/cryptoki/key/curve.h"
@@ -205,6 +206,21 @@ static CK_RV describe(CK_ATTRIBUTE_TYPE type, struct bytes public, Craton__Objec
 	return learn_from_public(public_object, private_object);
 }
 
+/* Seals a key on a curve. A stored key is then loaded into the token, because the survey has not
+ * tried its type and attributes. usable_check does that for an imported session key. */
+static CK_RV seal_on_curve(struct domain *domain, CK_SESSION_HANDLE session, struct bytes value,
+                           Craton__Object *object, CK_OBJECT_HANDLE *key)
+{
+	CK_RV rv = seal_value(domain, session, SEAL_VALUE, &value, object);
+	if (rv != CKR_OK || !object_is_stored(object))
+		return rv;
+
+	rv = unseal_checked(domain, session, object, key);
+	if (rv == CKR_OK || answer_classify(rv) != ANSWER_CALL)
+		return rv;
+	return CKR_ATTRIBUTE_VALUE_INVALID;
+}
+
 /* Seals `value`, a private key that the node has in its memory, into object->sealed. A post-quantum
  * key is sealed like a data object, because its expanded value is longer than the secrets that some
  * tokens unwrap. Such a key is also loaded into the token once, as a test, because the node has not
@@ -222,7 +238,7 @@ static CK_RV seal_held(struct domain *domain, struct bytes value, Craton__Object
 	if (has_set)
 		rv = seal_data(domain, session, &value, object);
 	else
-		rv = seal_value(domain, session, SEAL_VALUE, &value, object);
+		rv = seal_on_curve(domain, session, value, object, &key);
 	if (rv == CKR_OK && has_set)
 		rv = unseal_checked(domain, session, object, &key);
 

@@ -4,6 +4,7 @@
 #include "backend/key/seal_private.h"
 #include "backend/key/wrap.h"
 #include "backend/token/answer.h"
+#include "common/cryptoki/key/key_state.h"
 #include "common/messages/bytes.h"
 
 static CK_RV prove_seal(struct domain *domain, CK_SESSION_HANDLE session,
@@ -88,6 +89,53 @@ static bool can_be_closed(const Craton__Object *before)
 	       (before->sealed->kind == SEAL_VALUE && object_class(before) == CKO_SECRET_KEY);
 }
 
+static bool has_new_use(const Craton__Object *before, const Craton__Object *after)
+{
+	for (size_t i = 0; i < KEY_USE_FLAG_COUNT; i++) {
+		CK_ATTRIBUTE_TYPE type = key_use_flags[i].type;
+		if (object_flag(after, type, false) && !object_flag(before, type, false))
+			return true;
+	}
+	return false;
+}
+
+static CK_RV try_loading(struct domain *domain, CK_SESSION_HANDLE session,
+                         const Craton__Object *object)
+{
+	CK_OBJECT_HANDLE key;
+	CK_RV rv = unseal_checked(domain, session, object, &key);
+	if (rv != CKR_OK)
+		return rv;
+	return token_functions(domain_token(domain))->C_DestroyObject(session, key);
+}
+
+/* Checks that the token still loads a key that gets a further use. A strict token refuses some
+ * combinations, such as CKA_WRAP with CKA_DECRYPT, and the key would lose its old uses too. Taking
+ * a use away needs no check, so it also works for a key that this token cannot load. Adding one to
+ * such a key gives CKR_FUNCTION_NOT_SUPPORTED, which leaves the change to other members. */
+static CK_RV check_new_uses(struct domain *domain, CK_SESSION_HANDLE session,
+                            const Craton__Object *before, const Craton__Object *after)
+{
+	if (object_is_resident(before) || !has_new_use(before, after))
+		return CKR_OK;
+
+	CK_RV rv = try_loading(domain, session, after);
+	if (!answer_is_refusal(rv))
+		return rv;
+
+	rv = try_loading(domain, session, before);
+	if (rv == CKR_OK)
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	return answer_is_refusal(rv) ? CKR_FUNCTION_NOT_SUPPORTED : rv;
+}
+
+static CK_RV keep_seal(struct domain *domain, CK_SESSION_HANDLE session,
+                       const Craton__Object *before, Craton__Object *after)
+{
+	CK_RV rv = seal_set_copy(domain, session, before->sealed, after);
+	return rv == CKR_OK ? check_new_uses(domain, session, before, after) : rv;
+}
+
 CK_RV reseal_key(struct domain *domain, const Craton__Object *before, Craton__Object *after)
 {
 	struct token *token = domain_token(domain);
@@ -107,7 +155,7 @@ CK_RV reseal_key(struct domain *domain, const Craton__Object *before, Craton__Ob
 	if (rv == CKR_OK && kind == SEAL_CLOSED && can_be_closed(before))
 		rv = close_key(domain, session, before, after, &key);
 	else if (rv == CKR_OK)
-		rv = seal_set_copy(domain, session, before->sealed, after);
+		rv = keep_seal(domain, session, before, after);
 
 	seal_session_return(domain, session, rv, &key, 1);
 	return rv;

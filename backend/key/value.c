@@ -158,6 +158,24 @@ static void add_curve(struct physical *physical, const Craton__Object *object)
 		physical_bytes(physical, CKA_EC_PARAMS, oid.data, oid.size);
 }
 
+/* Creates a key on a Montgomery curve with the type CKK_EC_EDWARDS, the only one under which
+ * SoftHSM takes it. Returns `refusal`, the code for the key's own type, if that is refused too. */
+static CK_RV create_as_edwards(const struct module *module, CK_SESSION_HANDLE session,
+                               const struct physical *physical, CK_RV refusal,
+                               CK_OBJECT_HANDLE *out)
+{
+	CK_KEY_TYPE edwards = CKK_EC_EDWARDS;
+	CK_ATTRIBUTE list[PHYSICAL_MAX];
+	for (CK_ULONG i = 0; i < physical->count; i++) {
+		list[i] = physical->list[i];
+		if (list[i].type == CKA_KEY_TYPE)
+			list[i].pValue = &edwards;
+	}
+
+	CK_RV rv = transfer_create_key(module, session, list, physical->count, out);
+	return answer_is_refusal(rv) ? refusal : rv;
+}
+
 /* Creates a key in the token from its unsealed `value`. A post-quantum key may be sealed as its
  * seed (held.c). PKCS#11 3.2 lets a token refuse a key that has only its seed or only its expanded
  * value, so the template gets both where possible. */
@@ -183,8 +201,12 @@ static CK_RV create_from_value(struct domain *domain, CK_SESSION_HANDLE session,
 	if (expanded)
 		physical_bytes(physical, CKA_VALUE, expanded->data, expanded->size);
 
-	CK_RV rv = transfer_create_key(token_module(domain_token(domain)), session, physical->list,
-	                               physical->count, out);
+	const struct module *module = token_module(domain_token(domain));
+	CK_RV rv = transfer_create_key(module, session, physical->list, physical->count, out);
+	if (answer_is_refusal(rv) && object_key_type(object) == CKK_EC_MONTGOMERY &&
+	    (held_kind(object) & (HELD_X25519 | HELD_X448)))
+		rv = create_as_edwards(module, session, physical, rv, out);
+
 	secret_destroy(expanded);
 	return rv;
 }

@@ -215,7 +215,63 @@ static void a_node_whose_operator_does_not_want_it_does_not_load_it(void)
 	workshop_close(&shop);
 }
 
+static CK_RV import_montgomery(struct workshop *shop, const struct curve *curve, const uint8_t value[32], Craton__Object **out)
+{
+	struct attribute_list secret = { 0 };
+	*out = object_new((struct kind){ CKO_PRIVATE_KEY, CKK_EC_MONTGOMERY, CLOSED_KEY });
+	object_set_bool(*out, CKA_TOKEN, true);
+	object_set_bytes(*out, CKA_EC_PARAMS, curve->oid, sizeof curve->oid);
+	CU_ASSERT_FATAL(attribute_list_set(&secret, CKA_VALUE, value, 32) == ERR_OK);
+	CK_RV rv = seal_import(shop->domain, &secret, *out);
+	attribute_list_finish(&secret);
+	return rv;
+}
+
+/* The secret with the base point is the public key. */
+static void x25519_key_of_the_type_montgomery_derives(void)
+{
+	static const uint8_t value[32] = { 8, 7, 6, [31] = 64 };
+	uint8_t base_point[32] = { 9 }, expected[32];
+	size_t size = sizeof expected;
+	struct workshop shop;
+	struct buf read;
+	Craton__Object *key, *secret = object_new((struct kind){ CKO_SECRET_KEY, CKK_GENERIC_SECRET, OPEN_KEY });
+	workshop_open(&shop);
+	allow(&shop, &all);
+	buf_init(&read, RESULT_MAX);
+	CU_ASSERT_FATAL(import_montgomery(&shop, &x25519, value, &key) == CKR_OK);
+
+	CK_ECDH1_DERIVE_PARAMS parameter = { CKD_NULL, 0, NULL, sizeof base_point, base_point };
+	struct loaded_key *base = take(&shop, key);
+	CU_ASSERT_FATAL(derive_key(shop.domain, &(CK_MECHANISM){ CKM_ECDH1_DERIVE, &parameter, sizeof parameter }, base, secret) == CKR_OK);
+	key_cache_return(shop.key_cache, base);
+	read_value(&shop, secret, &read);
+
+	EVP_PKEY *same = EVP_PKEY_new_raw_private_key_ex(NULL, "X25519", NULL, value, sizeof value);
+	CU_ASSERT(EVP_PKEY_get_raw_public_key(same, expected, &size) == 1);
+	CU_ASSERT(read.size == 32 && memcmp(read.data, expected, 32) == 0);
+	EVP_PKEY_free(same);
+	buf_finish(&read);
+	object_free(secret);
+	object_free(key);
+	workshop_close(&shop);
+}
+
+static void stored_key_that_the_token_does_not_load_is_refused(void)
+{
+	static const uint8_t value[32] = { 1 };
+	struct workshop shop;
+	Craton__Object *key;
+	workshop_open(&shop);
+	allow(&shop, &all);
+	CU_ASSERT_EQUAL(import_montgomery(&shop, &ed25519, value, &key), CKR_ATTRIBUTE_VALUE_INVALID);
+	object_free(key);
+	workshop_close(&shop);
+}
+
 TESTS("backend: held",
+      SAY(x25519_key_of_the_type_montgomery_derives),
+      SAY(stored_key_that_the_token_does_not_load_is_refused),
       SAY(unless_allowed_nothing_is_made),
       SAY(where_allowed_it_signs_and_says_where_it_was_made),
       SAY(an_imported_one_is_that_key),

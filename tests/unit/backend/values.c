@@ -46,15 +46,20 @@ static void leave_member(void)
 }
 
 /* The stand-in's rules hold for the whole process, so one token is open at a time. */
-static void use_member(enum member member, uint32_t level)
+static void use_member_with(enum member member, uint32_t level, const char *rules)
 {
 	struct complaint complaint = { "" };
 	leave_member();
-	setenv("CRATON_STANDIN", member == OTHER ? STRICT_RULES : "", 1);
+	setenv("CRATON_STANDIN", rules, 1);
 	CU_ASSERT_EQUAL_FATAL(token_open(&configs[member], &token, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(domain_open(token, &shop.domain, &complaint), ERR_OK);
 	domain_set_cluster_level(shop.domain, level);
 	shop.key_cache = key_cache_create(shop.domain, 20);
+}
+
+static void use_member(enum member member, uint32_t level)
+{
+	use_member_with(member, level, member == OTHER ? STRICT_RULES : "");
 }
 
 static const char *get_variable(const char *name)
@@ -506,6 +511,35 @@ static Craton__Object *allow_derive_later(uint32_t level)
 	return after;
 }
 
+static CK_RV change_flag(const Craton__Object *before, CK_ATTRIBUTE_TYPE type, bool value)
+{
+	Craton__Object *after = object_copy(before);
+	object_set_bool(after, type, value);
+	CK_RV rv = reseal_key(shop.domain, before, after);
+	object_free(after);
+	return rv;
+}
+
+static void use_with_which_the_key_would_not_load_is_refused(void)
+{
+	use_member(SOFTHSM, 3);
+	Craton__Object *key = object_new(GENERIC(CLOSED_KEY));
+	Craton__Object *unloadable = object_new(GENERIC(CLOSED_KEY));
+	object_set_bool(key, CKA_DERIVE, false);
+	object_set_bool(key, CKA_VERIFY, false);
+	object_set_bool(unloadable, CKA_VERIFY, false);
+	CU_ASSERT_EQUAL_FATAL(import_value(key, 32), CKR_OK);
+	CU_ASSERT_EQUAL_FATAL(import_value(unloadable, 32), CKR_OK);
+
+	use_member_with(SOFTHSM, 3, "unwrap-refuses=derive");
+	CHECK_EQUAL(change_flag(key, CKA_DERIVE, true), CKR_ATTRIBUTE_VALUE_INVALID);
+	CHECK_EQUAL(change_flag(key, CKA_VERIFY, true), CKR_OK);
+	CHECK_EQUAL(change_flag(unloadable, CKA_VERIFY, true), CKR_FUNCTION_NOT_SUPPORTED);
+	CHECK_EQUAL(change_flag(unloadable, CKA_SIGN, false), CKR_OK);
+	object_free(key);
+	object_free(unloadable);
+}
+
 static void closed_secret_is_exact_when_derive_is_allowed_later(void)
 {
 	Craton__Object *key = allow_derive_later(3);
@@ -791,4 +825,5 @@ TESTS_WITH("backend: values", create_domain, remove_domain,
            SAY(padding_matters_to_all_but_hmac), SAY(check_value_is_the_same_on_both_tokens),
            SAY(des_key_gets_its_parity_bits), SAY(derived_aes_key_has_the_check_value_of_its_value),
            SAY(wrong_check_value_is_refused_on_both_tokens),
+           SAY(use_with_which_the_key_would_not_load_is_refused),
            SAY(unwrapped_ec_key_has_its_public_key_and_signs_on_both_tokens))
