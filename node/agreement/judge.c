@@ -1,8 +1,10 @@
 #include "node/agreement/judge.h"
 #include "backend/survey/option.h"
 #include "common/base/array.h"
+#include "common/cryptoki/key/key_state.h"
 #include "node/agreement/meanings.h"
 #include "node/agreement/obedience.h"
+#include "node/agreement/zero_iv.h"
 #include <stdlib.h>
 
 static uint32_t join_ways(const uint32_t servers[WAY_COUNT])
@@ -166,7 +168,7 @@ bool rulings_are_direct(const struct rulings *rulings, const struct agreement_vi
 		if (!(ruling->servers[WAY_DIRECT] & 1u << member) || ruling->meaning_count > 1)
 			return false;
 	}
-	return true;
+	return !zero_iv_needs_routing(view, member);
 }
 
 struct ruled_uses rulings_find_uses(const struct rulings *rulings, CK_MECHANISM_TYPE mechanism)
@@ -222,6 +224,8 @@ void route_classify(const struct question_call *call, bool is_trial, struct rout
 	                     call->mechanism->raw.len;
 	out->has_plain_parameter = out->has_parameter &&
 	                           !option_list_for_use(call->mechanism, call->use);
+	out->has_token_key = attribute_is_true(call->key, CKA_TOKEN) ||
+	                     attribute_list_get(call->key, CKA_CRATON_COPY_SOURCE);
 
 	question_classify(call, &shown);
 	if (shown.count)
@@ -372,8 +376,8 @@ static struct route refuse_call(const struct agreement_view *view, const struct 
 /* Decides whether `member` serves `call`, leaves it to another member, delays it or refuses it. A
  * member may serve a key wrap call with an equivalent mechanism, but not if the call has a
  * parameter. That parameter is an IV, and each of these mechanisms has an IV of another size. */
-struct route route_find(const struct rulings *rulings, const struct agreement_view *view,
-                        size_t member, const struct route_call *call)
+static struct route follow_rulings(const struct rulings *rulings, const struct agreement_view *view,
+                                   size_t member, const struct route_call *call)
 {
 	struct narrowing narrowing = { .self = 1u << member };
 	bool is_ruled = false;
@@ -410,4 +414,41 @@ struct route route_find(const struct rulings *rulings, const struct agreement_vi
 
 	list_mechanisms(&narrowing, &view->members[member], call->questions.ids[0]);
 	return narrowing.route;
+}
+
+/* Decides on a call that encrypts or wraps with the IV of zeros of the question `id`.
+ *
+ * A token that replaces zeros may refuse every other IV, and with it the mechanism's other
+ * questions. If no server of `id` serves the anchor, only `id` therefore decides.
+ *
+ * Zeros are a sound IV for a key that encrypts one message, so a session key may keep them. */
+static struct route route_zero_iv(const struct rulings *rulings, const struct agreement_view *view,
+                                  size_t member, const struct route_call *call, uint64_t id)
+{
+	const struct ruling *ruling = rulings_find(rulings, id);
+	const struct ruling *anchor = rulings_find(rulings, way_find_plain(id));
+	uint32_t servers = ruling ? ruling_find_servers(ruling) : 0;
+	bool is_replaced = servers && !(servers & ~zero_iv_find_replacers(view, id));
+
+	struct route_call narrowed = *call;
+	if (is_replaced && anchor && !(servers & ruling_find_servers(anchor)))
+		narrowed.questions = (struct question_set){ .ids = { id }, .count = 1 };
+
+	struct route route = follow_rulings(rulings, view, member, &narrowed);
+	if (!call->has_token_key ||
+	    !zero_iv_may_repeat(view, id, member, route.action == ROUTE_SERVE))
+		return route;
+
+	return (struct route){ .action = ROUTE_REFUSE,
+		               .question = id,
+		               .rv = CKR_MECHANISM_PARAM_INVALID };
+}
+
+struct route route_find(const struct rulings *rulings, const struct agreement_view *view,
+                        size_t member, const struct route_call *call)
+{
+	for (size_t i = 0; i < call->questions.count; i++)
+		if (zero_iv_is_in_question(call->questions.ids[i]))
+			return route_zero_iv(rulings, view, member, call, call->questions.ids[i]);
+	return follow_rulings(rulings, view, member, call);
 }

@@ -144,6 +144,9 @@ struct route_call {
 	/* True if that parameter contains no option (backend/survey/option.h), as a default IV. */
 	bool has_plain_parameter;
 
+	/* True if the call's key is a token key, or a session copy of one. */
+	bool has_token_key;
+
 	/* The test calls to the tokens (survey questions) whose results decide which members may
 	 * serve this call. `questions` holds the tests with valid input. `wrong_inputs` holds the
 	 * tests with a kind of invalid input that this call has or may have, such as a damaged

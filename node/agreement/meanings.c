@@ -1,6 +1,7 @@
 #include "node/agreement/meanings.h"
 #include "node/agreement/obedience.h"
 #include "node/agreement/ways.h"
+#include "node/agreement/zero_iv.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -169,13 +170,33 @@ static bool is_unanswered_by_one(const struct agreement_view *view, uint32_t cou
 	return false;
 }
 
+/* Returns the answer of a member in the bit mask `counted` that replaces the IV of zeros in the
+ * question `id`, or NULL. The member need not give the anchor's result, because such a token may
+ * refuse every other IV. */
+static const struct question_answer *find_replaced_iv(const struct agreement_view *view,
+                                                      uint32_t counted, uint64_t id)
+{
+	uint32_t replacers = counted & zero_iv_find_replacers(view, id);
+	for (size_t i = 0; i < view->count; i++)
+		if (replacers & 1U << i)
+			return question_answers_find(&view->members[i].answers, id);
+	return NULL;
+}
+
 /* Picks one of the members' results for the test call `id`, and records it as the right one. It
  * records nothing if there is no result yet, or if the basic test of the mechanism (the anchor)
  * must be decided first. With `waits`, a non-standard result is not recorded yet, because a member
- * that has not published its results may give the standard one. */
+ * that has not published its results may give the standard one. Neither is the keeping of an IV of
+ * zeros, because that member may replace it. */
 static enum err record_question(struct agreement_view *view, uint32_t counted, uint64_t id,
                                 struct meanings_step *step, bool waits)
 {
+	const struct question_answer *replaced = find_replaced_iv(view, counted, id);
+	if (replaced) {
+		step->has_changed = true;
+		return add_meaning(&view->meanings, replaced);
+	}
+
 	struct question_answer candidates[NODES_MAX];
 	uint64_t anchor = find_anchor(id);
 	bool waits_for_anchor = anchor != id && !count_meanings(&view->meanings, anchor) &&
@@ -189,7 +210,7 @@ static enum err record_question(struct agreement_view *view, uint32_t counted, u
 	    (is_unfit_for_mixing(&meaning) && is_unanswered_by_one(view, counted, id)))
 		meaning = (struct question_answer){ .id = id, .outcome = OUTCOME_STANDARD };
 
-	if (meaning.outcome == OUTCOME_OTHER && waits) {
+	if (waits && (meaning.outcome == OUTCOME_OTHER || zero_iv_is_in_question(id))) {
 		step->is_deferred = true;
 		return ERR_OK;
 	}

@@ -6,7 +6,8 @@
  * their results. The answers of all members that served before the version gate opened are
  * recorded, so a question may have several meanings. Every other question gets one meaning before
  * any member serves it. That is the standard's result if some member gives it, and otherwise the
- * most common result. A result that ignores an option is not recorded (obedience.h). */
+ * most common result. A result that ignores an option is not recorded (obedience.h), and replacing
+ * an IV of zeros is preferred to keeping it (zero_iv.h). */
 #pragma once
 #include "node/agreement/view.h"
 

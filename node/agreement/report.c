@@ -3,6 +3,7 @@
 #include "common/base/array.h"
 #include "common/cryptoki/mechanism/copying.h"
 #include "node/agreement/meanings.h"
+#include "node/agreement/zero_iv.h"
 #include "node/message.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -163,6 +164,9 @@ static const char *explain_leaving(const struct member_answers *member, uint64_t
 		return "the token lacks the mechanism, hash or key type";
 	if (answer->outcome == OUTCOME_CRASHED)
 		return "the token's module crashed or hung";
+	if (zero_iv_is_replaced(answer))
+		return "the token replaces an IV of zeros, so all members refuse it for a token "
+		       "key";
 	if (way_is_wrong_input(id))
 		return "the token treats a wrong input otherwise";
 	return answer->outcome == OUTCOME_REFUSED ? "the token refuses them"

@@ -128,14 +128,19 @@ static uint64_t classify_pss(const Craton__PssParameter *pss)
 	       WHEN(salt && salt < usual, SHORT_SALT) | WHEN(salt > usual, LONG_SALT);
 }
 
-static uint64_t classify_gcm(const Craton__GcmParameter *gcm)
+/* The question's IV has 12 zeros, but a token that replaces those may replace any number. */
+static bool has_zero_iv(const Craton__GcmParameter *gcm, CK_FLAGS use)
 {
-	static const uint8_t zeros[12];
+	if (!gcm->iv.len || bytes_skip_zeros(bytes_of_field(gcm->iv)).size)
+		return false;
+	return gcm->iv.len == 12 || (use & (CKF_ENCRYPT | CKF_WRAP));
+}
+
+static uint64_t classify_gcm(const Craton__GcmParameter *gcm, CK_FLAGS use)
+{
 	bool is_odd = gcm->tag_bits % 8 ||
 	              (gcm->tag_bits < 96 && gcm->tag_bits != 32 && gcm->tag_bits != 64);
-	bool is_zero = gcm->iv.len == sizeof zeros &&
-	               memcmp(gcm->iv.data, zeros, sizeof zeros) == 0;
-	return classify_iv(gcm->iv.len) | WHEN(is_zero, ZERO_IV) |
+	return classify_iv(gcm->iv.len) | WHEN(has_zero_iv(gcm, use), ZERO_IV) |
 	       WHEN(gcm->iv_bits != 8 * gcm->iv.len, IV_BITS) |
 	       (is_odd ? BIT(ODD_TAG) : classify_tag(gcm->tag_bits, 128, 96)) |
 	       WHEN(gcm->aad.len, AAD);
@@ -229,7 +234,7 @@ static uint64_t classify_parameter(const struct question_call *call,
 	case CRATON__MECHANISM__PARAMETER_RSA_AES:
 		return classify_oaep(wire->rsa_aes->oaep);
 	case CRATON__MECHANISM__PARAMETER_GCM:
-		return classify_gcm(wire->gcm);
+		return classify_gcm(wire->gcm, call->use);
 	case CRATON__MECHANISM__PARAMETER_CCM:
 		return classify_iv(wire->ccm->nonce.len) |
 		       classify_tag(wire->ccm->mac_size, 16, 12) | WHEN(wire->ccm->aad.len, AAD);

@@ -80,6 +80,8 @@ static void call_depends_on_each_respect_in_which_it_differs(void)
 	                       "CKM_AES_GCM/decrypt/empty CKM_AES_GCM/decrypt/16-byte-key "
 	                       "CKM_AES_GCM/decrypt/long-iv CKM_AES_GCM/decrypt/short-tag "
 	                       "CKM_AES_GCM/decrypt/aad");
+	CU_ASSERT_PTR_NOT_NULL(strstr(classify(WITH(CKM_AES_GCM, gcm), CKF_ENCRYPT, aes, aes, 12),
+	                              "CKM_AES_GCM/encrypt/zero-iv"));
 	CU_ASSERT_STRING_EQUAL(classify(WITH(CKM_RSA_PKCS_OAEP, oaep), CKF_DECRYPT, rsa, aes, 256),
 	                       "CKM_RSA_PKCS_OAEP/decrypt/SHA256/label "
 	                       "CKM_RSA_PKCS_OAEP/decrypt/SHA256/other-mgf");

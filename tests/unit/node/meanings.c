@@ -3,6 +3,7 @@
 #include "node/agreement/meanings.h"
 #include "node/agreement/judge.h"
 #include "tests/check.h"
+#include "common/cryptoki/key/key_state.h"
 #include "common/status/call_note.h"
 
 #define A 1
@@ -13,6 +14,7 @@
 
 static struct agreement_view *view;
 static struct member_ids configured;
+static bool has_token_key;
 
 static uint64_t make_id(CK_MECHANISM_TYPE mechanism, CK_FLAGS use, enum question_case kind)
 {
@@ -27,6 +29,7 @@ static uint64_t make_id(CK_MECHANISM_TYPE mechanism, CK_FLAGS use, enum question
 #define UNWRAP make_id(CKM_AES_KEY_WRAP_PAD, CKF_UNWRAP, CASE_PLAIN)
 #define WRAP_TINY make_id(CKM_AES_KEY_WRAP_PAD, CKF_WRAP, CASE_TINY_SECRET)
 #define WRONG_TAG make_id(CKM_AES_GCM, CKF_DECRYPT, CASE_WRONG_TAG)
+#define ZERO_IV make_id(CKM_AES_GCM, CKF_ENCRYPT, CASE_ZERO_IV)
 #define RSA_PADDING \
 	question_id(&(struct question){ CKM_RSA_PKCS, CKF_DECRYPT, CKK_RSA, 0, 0, \
 	                                CASE_WRONG_PADDING })
@@ -43,6 +46,9 @@ enum habit {
 	TAKES_PARTIAL = 8,
 	ACCEPTS_WRONG_TAG = 16,
 	REJECTS_IMPLICITLY = 32, /* a wrong RSA padding decrypts to random bytes */
+	KEEPS_ZERO_IV = 64,
+	REPLACES_ZERO_IV = 128,
+	TAKES_ONLY_ZERO_IV = 256,
 };
 
 static void add_answer(struct question_answers *answers, uint64_t id, enum question_outcome outcome,
@@ -63,6 +69,19 @@ static void add_wrapping(struct question_answers *answers, CK_MECHANISM_TYPE mec
 	add_answer(answers, question_with_mechanism(UNWRAP, mechanism), outcome, meaning);
 	add_answer(answers, question_with_mechanism(WRAP_TINY, mechanism),
 	           takes_tiny ? outcome : OUTCOME_REFUSED, takes_tiny ? meaning + 1 : 0);
+}
+
+static void add_zero_iv(struct question_answers *answers, unsigned habits)
+{
+	if (habits & TAKES_ONLY_ZERO_IV)
+		add_answer(answers, way_find_plain(ZERO_IV), OUTCOME_REFUSED, 0);
+	else if (habits & (KEEPS_ZERO_IV | REPLACES_ZERO_IV))
+		add_answer(answers, way_find_plain(ZERO_IV), OUTCOME_STANDARD, 20);
+
+	if (habits & KEEPS_ZERO_IV)
+		add_answer(answers, ZERO_IV, OUTCOME_STANDARD, 21);
+	if (habits & REPLACES_ZERO_IV)
+		add_answer(answers, ZERO_IV, OUTCOME_OTHER, MEANING_OWN_IV);
 }
 
 static void publish_answers(uint64_t id, unsigned habits)
@@ -89,6 +108,7 @@ static void publish_answers(uint64_t id, unsigned habits)
 	           habits & REJECTS_IMPLICITLY ? OUTCOME_OTHER : OUTCOME_REFUSED, 0);
 	add_answer(&survey, way_find_plain(RSA_DAMAGED), OUTCOME_STANDARD, MEANING_STANDARD);
 	add_answer(&survey, RSA_DAMAGED, OUTCOME_REFUSED, 0);
+	add_zero_iv(&survey, habits);
 	CHECK_EQUAL(member_answers_init(&member, &survey, key_wrap), ERR_OK);
 	question_answers_finish(&survey);
 	agreement_view_set(view, &member);
@@ -100,6 +120,7 @@ static void begin_cluster(bool is_upgraded, size_t size)
 {
 	agreement_view_free(view);
 	view = calloc(1, sizeof *view);
+	has_token_key = true;
 	view->is_kept = true;
 	view->is_upgraded = is_upgraded;
 	configured = (struct member_ids){ { A, B, C }, size };
@@ -134,6 +155,7 @@ static struct route find_route(uint64_t member, uint64_t id)
 {
 	struct rulings rulings;
 	struct route_call call = { .mechanism = question_from_id(id).mechanism,
+		                   .has_token_key = has_token_key,
 		                   .questions = { { way_find_plain(id), id },
 		                                  way_is_wrong_input(id) ? 1 : 2 },
 		                   .wrong_inputs = { { id }, way_is_wrong_input(id) } };
@@ -547,7 +569,91 @@ static void free_view(void)
 	agreement_view_free(view);
 }
 
-TESTS_WITH("node: meanings", NULL, free_view,
+/* ---- an IV of zeros */
+
+static bool is_direct(uint64_t member)
+{
+	struct rulings rulings;
+	CHECK_EQUAL(rulings_judge(view, &rulings), ERR_OK);
+	bool result = rulings_are_direct(&rulings, view, agreement_view_find(view, member));
+	rulings_finish(&rulings);
+	return result;
+}
+
+static void founders_record_the_replacing_of_zeros_in_any_order(void)
+{
+	for (unsigned variant = 0; variant < 6; variant++) {
+		uint64_t replacer = A + (variant % 3);
+		unsigned habits = REPLACES_ZERO_IV | (variant < 3 ? 0 : TAKES_ONLY_ZERO_IV);
+		char expected[] = "LLL";
+		expected[replacer - A] = 'S';
+
+		begin_cluster(false, 3);
+		for (uint64_t id = A; id <= C; id++) {
+			add_member(id, id == replacer ? habits : KEEPS_ZERO_IV);
+			CU_ASSERT(id >= replacer || !strchr(list_routes(ZERO_IV), 'S'));
+		}
+		CU_ASSERT_STRING_EQUAL(list_routes(ZERO_IV), expected);
+	}
+}
+
+static void later_member_that_replaces_zeros_ends_them_for_token_keys(void)
+{
+	begin_cluster(false, 1);
+	add_member(A, KEEPS_ZERO_IV);
+	CU_ASSERT_STRING_EQUAL(list_routes(ZERO_IV), "S");
+	CU_ASSERT_TRUE(is_direct(A));
+
+	add_member(B, REPLACES_ZERO_IV);
+	CU_ASSERT_STRING_EQUAL(list_routes(ZERO_IV), "RR");
+	CHECK_EQUAL(find_route(A, ZERO_IV).rv, CKR_MECHANISM_PARAM_INVALID);
+	CU_ASSERT_FALSE(is_direct(A));
+	CU_ASSERT_STRING_EQUAL(list_routes(way_find_plain(ZERO_IV)), "SS");
+
+	has_token_key = false;
+	CU_ASSERT_STRING_EQUAL(list_routes(ZERO_IV), "SL");
+
+	has_token_key = true;
+	CHECK_EQUAL(choose_member(B, CKM_AES_GCM, true), 1);
+	CU_ASSERT_STRING_EQUAL(list_routes(ZERO_IV), "LS");
+}
+
+static void upgraded_cluster_of_both_kinds_refuses_zeros_for_token_keys(void)
+{
+	begin_cluster(true, 2);
+	publish_answers(A, KEEPS_ZERO_IV);
+	publish_answers(B, REPLACES_ZERO_IV);
+	CU_ASSERT_STRING_EQUAL(list_routes(ZERO_IV), "RS");
+	CU_ASSERT_FALSE(is_direct(A));
+
+	record_meanings(true);
+	CU_ASSERT_STRING_EQUAL(list_routes(ZERO_IV), "RR");
+}
+
+static bool is_taken_for_token_key(CK_ATTRIBUTE_TYPE type, bool value)
+{
+	struct attribute_list key = { 0 };
+	Craton__Mechanism mechanism = { .type = CKM_AES_ECB };
+	struct route_call call;
+	CHECK_EQUAL(attribute_list_set_bool(&key, type, value), ERR_OK);
+	route_classify(&(struct question_call){ mechanism_find(CKM_AES_ECB), &mechanism,
+	                                        CKF_ENCRYPT, &key, NULL, 16 },
+	               false, &call);
+	attribute_list_finish(&key);
+	return call.has_token_key;
+}
+
+static void session_copy_counts_as_its_token_key(void)
+{
+	CU_ASSERT_TRUE(is_taken_for_token_key(CKA_TOKEN, true));
+	CU_ASSERT_TRUE(is_taken_for_token_key(CKA_CRATON_COPY_SOURCE, true));
+	CU_ASSERT_FALSE(is_taken_for_token_key(CKA_TOKEN, false));
+}
+
+TESTS_WITH("node: meanings", NULL, free_view, SAY(session_copy_counts_as_its_token_key),
+           SAY(founders_record_the_replacing_of_zeros_in_any_order),
+           SAY(later_member_that_replaces_zeros_ends_them_for_token_keys),
+           SAY(upgraded_cluster_of_both_kinds_refuses_zeros_for_token_keys),
            SAY(members_of_one_maker_serve_every_call_without_a_route),
            SAY(no_founder_serves_before_the_meaning_is_recorded),
            SAY(later_member_does_not_change_the_meaning),
