@@ -24,8 +24,13 @@ CK_RV object_seal_anew(struct context *context, const Craton__Object *before,
 		return context_check_sealed(context, seal_import(domain, secret, after));
 
 	CK_RV rv = reseal_key(domain, before, after);
-	bool is_about_change = rv == CKR_ATTRIBUTE_READ_ONLY || rv == CKR_ATTRIBUTE_VALUE_INVALID;
-	return is_about_change ? rv : context_check_opened(context, rv);
+	if (rv == CKR_ATTRIBUTE_READ_ONLY)
+		return rv;
+
+	/* This token refuses the key with its new attributes, but another member's may take it. */
+	if (rv == CKR_ATTRIBUTE_VALUE_INVALID)
+		return context_check_rv(context, rv);
+	return context_check_opened(context, rv);
 }
 
 CK_RV object_check_key_info(const struct attribute_list *before,
