@@ -4,6 +4,7 @@
 #include "common/base/path.h"
 #include "common/base/state/state_record.h"
 #include "common/base/text/format.h"
+#include "common/base/write/overwrite.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -15,6 +16,8 @@
 
 #define FILE_NAME "last-run"
 #define TEXT_SIZE_MAX STATE_RECORD_SIZE_MAX
+
+_Static_assert(TEXT_SIZE_MAX <= FILE_SECTOR_SIZE, "the record must be writable on a full disk");
 
 /* Identifies a file, so that a copy of it can be recognised. All fields are 0 if the file does not
  * exist. The birth time is 0 on a file system that keeps none. */
@@ -79,7 +82,7 @@ static enum err save(const struct last_run *last_run)
 {
 	char text[TEXT_SIZE_MAX];
 	size_t size = encode_record(last_run->secret, &last_run->record, text);
-	return file_write(last_run->path.text, text, size, 0600);
+	return file_write_sector(last_run->path.text, text, size, 0600);
 }
 
 static enum err save_or_complain(const struct last_run *last_run, struct complaint *complaint)

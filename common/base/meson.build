@@ -6,7 +6,7 @@ base_lib = static_library('base',
   'state/disk_budget.c', 'state/state_access.c', 'state/state_folder.c', 'state/state_next.c', 'state/state_record.c', 'state/unconverted.c',
   'pin/pin_guard.c', 'pin/pin_input.c', 'pin/pin_record.c',
   'child.c', 'host_mark.c', 'path.c', 'signal_delay.c', 'terminal/advice.c', 'terminal/advice_host.c',
-  'write/access.c', 'write/draft.c', 'write/place.c',
+  'write/access.c', 'write/draft.c', 'write/overwrite.c', 'write/place.c',
   include_directories: top, dependencies: [crypto, threads], pic: true)
 base_dep = declare_dependency(link_with: base_lib, include_directories: top, dependencies: [crypto, threads])
 # For the sources of commands. The header escapes what they print to a terminal.
@@ -16,7 +16,7 @@ command_lib = static_library('command', 'command/completion.c', 'command/help.c'
   c_args: command_args)
 command_dep = declare_dependency(link_with: command_lib, include_directories: top, dependencies: base_dep)
 # For the modules that keep their data in SQLite.
-sqlite_wal_lib = static_library('sqlite-wal', 'sqlite_wal.c', include_directories: top, dependencies: [sqlite, threads])
+sqlite_wal_lib = static_library('sqlite-wal', 'sqlite_index.c', 'sqlite_wal.c', include_directories: top, dependencies: [sqlite, threads])
 sqlite_wal_dep = declare_dependency(link_with: sqlite_wal_lib, include_directories: top, dependencies: [sqlite, threads])
 # For the programs that write JSON.
 json_output_lib = static_library('json-output', 'text/json_output.c', 'text/json_result.c', include_directories: top, dependencies: [base_dep, jansson])

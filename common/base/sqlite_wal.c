@@ -3,6 +3,7 @@
  * (https://www.sqlite.org/fileformat.html#wal_file_format). Only writes that must be followed by
  * another one are buffered. */
 #include "common/base/sqlite_wal.h"
+#include "common/base/sqlite_index.h"
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdlib.h>
@@ -189,9 +190,10 @@ static int open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int
 static void register_vfs(void)
 {
 	sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
-	default_vfs = sqlite3_vfs_find(NULL);
-	if (!default_vfs)
+	sqlite3_vfs *system_vfs = sqlite3_vfs_find(NULL);
+	if (!system_vfs)
 		return;
+	default_vfs = sqlite_index_wrap(system_vfs);
 	buffering_vfs = *default_vfs;
 	buffering_vfs.zName = "craton";
 	buffering_vfs.szOsFile += (int)sizeof(struct wal_file);

@@ -24,6 +24,15 @@ static enum err send_request(const struct setup *setup, const Craton__Request *r
 	return err == ERR_OK ? ERR_OK : local.is_connected ? ERR_BUSY : ERR_CLOSED;
 }
 
+/* Damage suspends a node too. */
+static bool cannot_write(const Craton__Status *status)
+{
+	struct vitals vitals;
+	return status->is_suspended && !status->is_partial &&
+	       vitals_unpack(status->vitals.data, status->vitals.len, &vitals) &&
+	       !*vitals.texts[VITAL_STATE_DAMAGE];
+}
+
 /* A new cluster also gets its id, and opens the version gate, just after its start. A node that
  * moves may have no contact before its move is recorded. */
 static enum node_progress judge_status(const struct setup *setup, const Craton__Status *status,
@@ -41,6 +50,8 @@ static enum node_progress judge_status(const struct setup *setup, const Craton__
 		return NODE_IS_SURVEYING;
 	if (state == NODE_TOKEN_OUT || state == NODE_TOKEN_HANGS || state == NODE_NEEDS_ENROLMENT)
 		return NODE_LACKS_TOKEN;
+	if (cannot_write(status))
+		return NODE_CANNOT_WRITE;
 	return is_serving && (status->in_contact || setup->is_moving) && is_founded
 	               ? NODE_IS_SERVING
 	               : NODE_IS_STARTING;

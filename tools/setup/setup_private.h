@@ -723,6 +723,7 @@ enum node_progress {
 	NODE_IS_STARTING,  /* it accepts them, but is not ready */
 	NODE_IS_SURVEYING, /* it is testing its token */
 	NODE_LACKS_TOKEN,  /* its token is out, hangs or lacks the domain keys */
+	NODE_CANNOT_WRITE, /* its disk is full or fails */
 	NODE_IS_SERVING,
 };
 

@@ -4,6 +4,7 @@
 #include "common/base/state/state_access.h"
 #include "common/base/state/state_next.h"
 #include "common/base/state/state_record.h"
+#include "common/base/write/overwrite.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -120,7 +121,7 @@ static enum err take_lock(struct state_folder *folder, struct complaint *complai
 		                strerror(errno));
 	if (flock(folder->lock, LOCK_EX | LOCK_NB) != 0)
 		return complain_of_lock(folder, complaint);
-	if (ftruncate(folder->lock, 0) != 0 || dprintf(folder->lock, "%ld\n", (long)getpid()) < 0)
+	if (!file_write_pid(folder->lock))
 		return complain(complaint, ERR_IO, "%s: cannot write: %s", path.text,
 		                strerror(errno));
 	return ERR_OK;

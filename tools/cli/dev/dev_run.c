@@ -3,11 +3,13 @@
 #include "common/base/terminal/progress.h"
 #include "common/base/text/shell_word.h"
 #include "common/base/state/state_folder.h"
+#include "common/status/vitals.h"
 #include "tools/cli/dev/dev_resident.h"
 #include "tools/cli/dev/dev_tool.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -17,7 +19,8 @@
 #define WAIT_MS_PER_MIB 200       /* of a directory: all rows are checked at start */
 #define SURVEY_TEXT "the survey " /* in the reason of a node that waits for it */
 #define LOOK_EVERY_MS 20
-#define FAILURES_MAX 3 /* of a node that ends again and again: it will not serve */
+#define FULL_BELOW (1 << 20) /* free bytes */
+#define FAILURES_MAX 3       /* of a node that ends again and again: it will not serve */
 
 enum err dev_launch(const struct dev *dev, const struct dev_programs *programs,
                     struct complaint *complaint)
@@ -83,6 +86,16 @@ static bool is_serving_alone(const struct member_status *status)
 	return body && strcmp(body->state, "serving") == 0 && !body->leader[0];
 }
 
+/* Such a node serves its keys, and may have no leader until its disk has space. */
+static bool is_serving_on_full_disk(const struct member_status *status)
+{
+	const Craton__Status *body = member_status(status);
+	struct vitals vitals;
+	return is_serving_alone(status) &&
+	       vitals_unpack(body->vitals.data, body->vitals.len, &vitals) &&
+	       vitals.numbers[VITAL_DISK_SIZE] && vitals.numbers[VITAL_DISK_FREE] < FULL_BELOW;
+}
+
 /* What is known of a node that does not serve (yet). */
 static void say_why_not(const struct dev_node *node, const struct member_status *status,
                         struct complaint *complaint)
@@ -141,7 +154,7 @@ static enum err look(const struct dev *dev, struct admin *admin, const struct de
 {
 	struct process_status processes[DEV_NODES_MAX];
 	struct member_status statuses[MEMBERS_MAX] = { 0 };
-	bool is_stuck = false;
+	bool is_stuck = false, is_disk_full = false;
 	enum err err = control_status(dev, processes, complaint);
 	if (err != ERR_OK)
 		return err;
@@ -152,6 +165,10 @@ static enum err look(const struct dev *dev, struct admin *admin, const struct de
 		                       : !dev_has_left(dev, &dev->nodes[i], &processes[i]);
 		if (!is_awaited || member_is_serving(&statuses[i]))
 			continue;
+		if (is_serving_on_full_disk(&statuses[i])) {
+			is_disk_full = true;
+			continue;
+		}
 		err = judge_process(dev, &dev->nodes[i], &processes[i], complaint);
 		if (err == ERR_OK)
 			say_why_not(&dev->nodes[i], &statuses[i], complaint);
@@ -164,6 +181,9 @@ static enum err look(const struct dev *dev, struct admin *admin, const struct de
 			err = say_no_majority(dev, only, processes, missing, complaint);
 	}
 	member_status_release(statuses, admin->config.member_count);
+	if (err == ERR_OK && *done && is_disk_full)
+		fprintf(stderr,
+		        "craton: warning: the disk is full, so keys can be used but not changed\n");
 	return err == ERR_OK && *done && is_stuck ? ERR_REFUSED : err;
 }
 

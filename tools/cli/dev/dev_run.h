@@ -41,7 +41,8 @@ size_t dev_count_members(const struct dev *dev, bool are_witnesses);
 int64_t dev_patience_ms(const struct dev *dev);
 
 /*
- * Waits until the node `only` is serving, or until all nodes are if `only` is NULL. The errors are:
+ * Waits until the node `only` is serving, or until all nodes are if `only` is NULL. A node on a
+ * full disk needs no leader for that. The errors are:
  *
  * - ERR_IO: a node has stopped, or has failed to start several times.
  * - ERR_REFUSED: a node cannot serve because of its token, or `only` runs but too few other nodes

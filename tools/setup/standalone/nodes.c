@@ -157,8 +157,33 @@ enum err standalone_await_leftovers(struct standalone *server)
 	return err;
 }
 
+/* Returns a node that cannot write to its disk if no node serves, and else NULL. Waiting for a
+ * majority is then in vain, because all nodes share that disk. */
+static const struct standalone_node *find_blocking_node(const struct standalone *server,
+                                                        struct complaint *reason)
+{
+	const struct standalone_node *found = NULL;
+
+	for (size_t i = 0; i < COUNT(server->nodes); i++) {
+		const struct standalone_node *node = &server->nodes[i];
+		struct complaint said = { "" };
+		if (!node->is_complete)
+			continue;
+
+		enum node_progress progress = setup_query_node(&node->setup, &said);
+		if (progress == NODE_IS_SERVING || progress == NODE_IS_SURVEYING)
+			return NULL;
+		if (progress == NODE_CANNOT_WRITE) {
+			found = node;
+			*reason = said;
+		}
+	}
+	return found;
+}
+
 /* `child` is the node's process if this command has started it, and otherwise 0. */
-static void await_node(const struct standalone_node *node, pid_t child, deadline_ms deadline)
+static void await_node(const struct standalone *server, const struct standalone_node *node,
+                       pid_t child, deadline_ms deadline)
 {
 	for (;; poll(NULL, 0, POLL_MS)) {
 		enum node_progress progress = setup_query_node(&node->setup,
@@ -169,9 +194,12 @@ static void await_node(const struct standalone_node *node, pid_t child, deadline
 			return;
 		if (child && child_has_ended(child, NULL))
 			return;
+		if (progress != NODE_IS_SILENT &&
+		    find_blocking_node(server, &(struct complaint){ "" }))
+			return;
 
 		/* A node that is still to be admitted cannot serve. */
-		bool is_up = progress == NODE_IS_STARTING || progress == NODE_LACKS_TOKEN;
+		bool is_up = progress != NODE_IS_SILENT && progress != NODE_IS_SURVEYING;
 		if (is_up && (!node->is_complete || node->is_lost))
 			return;
 	}
@@ -228,7 +256,7 @@ static enum err start_chosen(struct standalone *server,
 		bool is_member = node->is_complete && !node->is_lost && is_chosen(node);
 
 		if (is_launched[i] || (is_member && setup_is_running(&node->setup)))
-			await_node(node, children[i], deadline);
+			await_node(server, node, children[i], deadline);
 	}
 	return standalone_review_members(server);
 }
@@ -237,7 +265,19 @@ static enum err start_chosen(struct standalone *server,
 enum err standalone_start_nodes(struct standalone *server)
 {
 	enum err err = start_chosen(server, standalone_is_alone);
-	return err == ERR_OK ? start_chosen(server, is_any_node) : err;
+	if (err == ERR_OK)
+		err = start_chosen(server, is_any_node);
+	if (err != ERR_OK)
+		return err;
+
+	/* The further steps need a majority. */
+	struct complaint reason;
+	const struct standalone_node *node = find_blocking_node(server, &reason);
+	if (!node)
+		return ERR_OK;
+	return complain(&server->complaint, ERR_CLOSED,
+	                "the nodes are started, but node %s %s. Then repeat this command",
+	                node->setup.name, reason.text);
 }
 
 enum err standalone_start_node(struct standalone *server, struct standalone_node *node)
