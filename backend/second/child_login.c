@@ -1,9 +1,6 @@
 #include "backend/second/child_login.h"
 #include "backend/token/answer.h"
-#include "backend/worker/worker.h"
 #include "common/token/login.h"
-#include <signal.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 /* Decides what a failed login may have done to the token's count of wrong PINs. It also checks
@@ -25,16 +22,12 @@ static enum login_outcome judge_failure(const struct module *module, CK_RV rv, b
 	return LOGIN_OUTCOME_UNKNOWN;
 }
 
-/* Logs in with `pin`, and describes the result in `step`. This process is normally killed when the
- * node ends, but that is switched off during the login. SoftHSM rewrites the token's file during a
- * login, so a kill at that moment could destroy the token. */
+/* Logs in with `pin`, and describes the result in `step`. */
 void child_login_send(const struct module *module, CK_SESSION_HANDLE session,
                       const struct secret *pin, struct child_step *step)
 {
 	CK_RV rv;
-	worker_outlive_supervisor();
 	enum pin_verdict verdict = module_try_pin(module, session, pin, &rv, &step->complaint);
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
 
 	if (verdict == PIN_ACCEPTED)
 		step->login = LOGIN_OUTCOME_ACCEPTED;

@@ -1,5 +1,6 @@
 #include "backend/token/provision.h"
 #include "common/token/login.h"
+#include "common/token/softhsm_guard.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -43,6 +44,17 @@ enum err provision_list_tokens(const struct token_config *config, struct token_l
 	return err;
 }
 
+/* SoftHSM reports success even if it has failed to store a PIN. */
+static enum err check_stored(struct complaint *complaint)
+{
+	int error = softhsm_guard_take_failure();
+	if (!error)
+		return ERR_OK;
+	return complain(complaint, ERR_IO,
+	                "the token cannot store its PIN in its files: %s; check their disk",
+	                strerror(error));
+}
+
 static CK_RV initialise_token(const struct module *module, CK_SLOT_ID slot, CK_UTF8CHAR *label,
                               const struct secret *so_pin, const struct secret *pin)
 {
@@ -84,6 +96,9 @@ enum err provision_create_token(const struct token_config *config, const char *n
 		      memcmp(info->label, label, sizeof label) == 0)))
 			rv = initialise_token(&module, slots[i], label, so_pin, config->pin);
 
+	if (err == ERR_OK)
+		err = check_stored(complaint);
+
 	memcpy(info->label, label, sizeof label);
 	if (err == ERR_OK && rv != CKR_OK)
 		err = module_complain(&module, complaint, "it cannot be initialised", rv);
@@ -100,7 +115,7 @@ enum err provision_change_pin(const struct module *module, CK_SESSION_HANDLE ses
 	CK_RV rv = module->p11->C_SetPIN(session, pin->data, pin->size, new_pin->data,
 	                                 new_pin->size);
 	return rv == CKR_OK
-	               ? ERR_OK
+	               ? check_stored(complaint)
 	               : module_complain(module, complaint, "it does not take the new PIN", rv);
 }
 

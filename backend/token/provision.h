@@ -21,12 +21,12 @@ enum err provision_list_tokens(const struct token_config *config, struct token_l
 
 /* Initialises a token with the label `name`, the SO PIN `so_pin` and the user PIN `config->pin`. It
  * takes the first token that is uninitialised, or that has this label but no user PIN yet. Returns
- * ERR_TOKEN if there is no such token, or if the token fails. */
+ * ERR_TOKEN if there is no such token, or if the token fails, and ERR_IO if its disk does. */
 enum err provision_create_token(const struct token_config *config, const char *name,
                                 const struct secret *so_pin, struct complaint *complaint);
 
 /* Changes the token's user PIN from `pin` to `new_pin` with C_SetPIN. Returns ERR_TOKEN or
- * ERR_NO_MEMORY if the token has not accepted the change. */
+ * ERR_NO_MEMORY if the token has not accepted the change, and ERR_IO if it has not stored it. */
 enum err provision_change_pin(const struct module *module, CK_SESSION_HANDLE session,
                               const struct secret *pin, const struct secret *new_pin,
                               struct complaint *complaint);

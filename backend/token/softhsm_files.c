@@ -1,6 +1,7 @@
 #include "backend/token/softhsm_files.h"
 #include "common/base/file.h"
 #include "common/cryptoki/mechanism/disclosure.h"
+#include "common/token/softhsm_guard.h"
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
@@ -108,6 +109,14 @@ enum err softhsm_forbid_copying(const char *conf, bool *has_changed, struct comp
 	                                  : "remove these from it");
 }
 
+static enum err complain_of_disk(const char *path, int error, struct complaint *complaint)
+{
+	return complain(complaint, ERR_IO,
+	                "the token's files cannot be synced, so a power failure may lose its keys; "
+	                "check the disk (%s: %s)",
+	                path, strerror(error));
+}
+
 static enum err sync_path(const char *path, struct complaint *complaint)
 {
 	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -117,10 +126,7 @@ static enum err sync_path(const char *path, struct complaint *complaint)
 
 	if (error != EIO && error != ENOSPC && error != EDQUOT)
 		return ERR_OK;
-	return complain(complaint, ERR_IO,
-	                "the token's files cannot be synced, so a power failure may lose its keys; "
-	                "check the disk (%s: %s)",
-	                path, strerror(error));
+	return complain_of_disk(path, error, complaint);
 }
 
 /* Calls `sync_entry` for each entry of `folder`, and then syncs the folder itself. */
@@ -154,6 +160,10 @@ static enum err sync_token(const char *folder, struct complaint *complaint)
 
 enum err softhsm_sync_folder(const char *folder, struct complaint *complaint)
 {
+	int error = softhsm_guard_take_failure();
+	if (error)
+		return complain_of_disk(folder, error, complaint);
+
 	return sync_entries(folder, sync_token, complaint);
 }
 

@@ -1,5 +1,6 @@
-/* The files in which SoftHSM keeps its tokens. SoftHSM never syncs them, so a power failure can
- * lose objects that it has reported as stored. */
+/* The files in which SoftHSM keeps its tokens. SoftHSM never syncs them. The guard in
+ * common/token/softhsm_guard.h syncs this process's changes to them, but not a new token's folder,
+ * a removal, or the writes of other programs. */
 #pragma once
 #include "common/base/err.h"
 #include "common/base/path.h"
@@ -20,7 +21,8 @@ struct path softhsm_find_folder(const char *module, const char *conf);
  * mechanisms, and ERR_IO if the file cannot be changed. */
 enum err softhsm_forbid_copying(const char *conf, bool *has_changed, struct complaint *complaint);
 
-/* Syncs the tokens in `folder`. Returns ERR_IO only for a failing or full disk. Files that are
+/* Syncs the tokens in `folder`. Returns ERR_IO only for a failing or full disk, also if that has
+ * lost an earlier write of this process. Files that are
  * missing or unreadable, such as another user's token, are skipped. No thread may be in a call of
  * the module, because closing a file releases the process's locks on it. */
 enum err softhsm_sync_folder(const char *folder, struct complaint *complaint);

@@ -222,50 +222,10 @@ bool token_is_left(struct token *token, deadline_ms deadline)
 	return is_left;
 }
 
-/* Before another process logs in to the token, it waits up to this long for this process's running
- * C_GetTokenInfo calls. A call that takes longer is slow or hangs, and must not block the login. */
-#define INFO_READER_WAIT_MS 1000
-
 CK_RV token_recognize(struct token *token)
 {
-	pthread_mutex_lock(&token->lock);
-	bool may_read = token->outside_logins == 0;
-	if (may_read)
-		token->info_readers++;
-	pthread_mutex_unlock(&token->lock);
-	if (!may_read)
-		return CKR_OK;
-
 	CK_TOKEN_INFO now;
-	CK_RV rv = module_recognize(&token->module, &now);
-
-	pthread_mutex_lock(&token->lock);
-	if (--token->info_readers == 0)
-		pthread_cond_broadcast(&token->left);
-	pthread_mutex_unlock(&token->lock);
-	return rv;
-}
-
-void token_begin_outside_login(struct token *token)
-{
-	token_begin_use(token, TOKEN_USE_LONG, 0);
-
-	deadline_ms deadline = deadline_in(INFO_READER_WAIT_MS);
-	pthread_mutex_lock(&token->lock);
-	token->outside_logins++;
-	while (token->info_readers) {
-		if (!wait_until(&token->left, &token->lock, deadline))
-			break;
-	}
-	pthread_mutex_unlock(&token->lock);
-}
-
-void token_end_outside_login(struct token *token)
-{
-	pthread_mutex_lock(&token->lock);
-	token->outside_logins--;
-	pthread_mutex_unlock(&token->lock);
-	token_end_use(token, TOKEN_USE_LONG);
+	return module_recognize(&token->module, &now);
 }
 
 /* Forgets all sessions, without closing them, and increments token->generation. Sessions that were

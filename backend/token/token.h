@@ -368,18 +368,8 @@ bool token_is_shut(const struct token *token);
 bool token_is_left(struct token *token, deadline_ms deadline);
 
 /* Checks by the serial number that the slot still holds the same token. Returns
- * CKR_TOKEN_NOT_RECOGNIZED if it holds another token. While another process logs in
- * (token_begin_outside_login), it returns CKR_OK without calling the token. */
+ * CKR_TOKEN_NOT_RECOGNIZED if it holds another token. */
 CK_RV token_recognize(struct token *token);
-
-/* Announces that another process is about to log in to the token, so that token_recognize does not
- * call C_GetTokenInfo. SoftHSM rewrites the token's file at each login, and a C_GetTokenInfo at
- * that moment leaves the calling process with a blank serial number. The call waits up to a second
- * for a running token_recognize. Several logins may overlap. */
-void token_begin_outside_login(struct token *token);
-
-/* Announces the end of the other process's login that token_begin_outside_login has announced. */
-void token_end_outside_login(struct token *token);
 
 /* Restarts a token that is suspended (taken out of service by token_shut), and logs in again. All
  * earlier sessions and loaded keys are lost. The token stays suspended until token_admit. The PIN

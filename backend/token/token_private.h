@@ -189,13 +189,6 @@ struct token {
 	 * empty. While it is false, the first waiter can stand for all. */
 	bool has_unlike_waiters;
 
-	/* The number of threads that are calling C_GetTokenInfo in token_recognize. */
-	unsigned info_readers;
-
-	/* The number of logins by other processes that are in progress
-	 * (token_begin_outside_login). */
-	unsigned outside_logins;
-
 	/* The state of a pause, in which a healthy token's module is reinitialised between
 	 * requests. */
 	enum token_pause pause;

@@ -277,8 +277,8 @@ static enum worker_outcome follow_worker(struct worker *worker)
 }
 
 /* Asks the worker to exit, and waits up to CANCEL_MS for that. Shutting down the link makes the
- * worker's next message fail, so it exits between two token calls. A kill during a call could
- * destroy the token, because SoftHSM rewrites the token's file at each login. */
+ * worker's next message fail, so it exits between two token calls. It can then close its sessions,
+ * which a network HSM would otherwise keep for a while. */
 static void cancel_worker(const struct worker *worker)
 {
 	struct pollfd closed = { .fd = worker->link }; /* waits only for POLLHUP */

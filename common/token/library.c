@@ -1,4 +1,5 @@
 #include "common/token/library.h"
+#include "common/token/softhsm_guard.h"
 #include <dlfcn.h>
 #include <link.h>
 #include <stdbool.h>
@@ -19,6 +20,8 @@ static void *open_file(const char *path)
 enum err token_library_load(const char *path, const char *entry_point, struct token_library *out,
                             struct complaint *complaint)
 {
+	softhsm_guard_reset();
+
 	*out = (struct token_library){ .file = open_file(path) };
 	if (!out->file)
 		return complain(complaint, ERR_CONFIG, "%s", dlerror());

@@ -1,6 +1,5 @@
 #include "common/token/login.h"
 #include "common/base/pin/pin_input.h"
-#include "common/base/signal_delay.h"
 
 CK_RV token_open_session(const CK_FUNCTION_LIST *p11, CK_SLOT_ID slot, enum token_access access,
                          CK_SESSION_HANDLE *out)
@@ -38,10 +37,8 @@ static bool is_refusal(const struct token_login *login)
 static bool send_pin(void *context, const struct secret *pin)
 {
 	struct token_login *login = context;
-	signal_delay_begin();
 	login->rv = login->p11->C_Login(login->session, login->user, pin ? pin->data : NULL,
 	                                pin ? pin->size : 0);
-	signal_delay_end();
 
 	if (login->rv == CKR_OK && pin && login->accepted_pin)
 		*login->accepted_pin = secret_copy(pin);

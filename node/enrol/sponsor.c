@@ -144,14 +144,11 @@ bool sponsor_is_worker(int argc, char *const argv[])
 	return argc == 2 && strcmp(argv[1], WORKER_VERB) == 0;
 }
 
-/* The worker gets time to finish even if the node is killed, because SoftHSM rewrites the token's
- * file during a login and must not be interrupted in that. */
 int sponsor_worker_main(void)
 {
 	struct sponsor_wrap_message result = { .err = ERR_OK };
 	struct buf job, message;
 	prctl(PR_SET_NAME, "cratond-wrap");
-	worker_outlive_supervisor();
 	log_to_stderr(LOG_WARN_LINE);
 
 	buf_init(&job, WORKER_MESSAGE_SIZE_MAX);
@@ -248,9 +245,9 @@ static enum err run_worker(struct wrap_job *job, deadline_ms deadline, struct co
 static enum err run_job(struct node *node, struct wrap_job *job, deadline_ms deadline,
                         struct complaint *complaint)
 {
-	token_begin_outside_login(node->token);
+	token_begin_use(node->token, TOKEN_USE_LONG, 0);
 	enum err err = run_worker(job, deadline, complaint);
-	token_end_outside_login(node->token);
+	token_end_use(node->token, TOKEN_USE_LONG);
 	if (err != ERR_BUSY || health_lend(node->health, deadline) != ERR_OK)
 		return err;
 

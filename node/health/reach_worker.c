@@ -62,15 +62,12 @@ bool reach_is_worker(int argc, char *const argv[])
 	return argc == 2 && strcmp(argv[1], WORKER_VERB) == 0;
 }
 
-/* The main function of the worker process, which tests whether a new process can open the token.
- * The worker gets time to finish even if the node is killed, because SoftHSM rewrites the token's
- * file during a login and must not be interrupted in that. */
+/* The main function of the worker that tests whether a new process can open the token. */
 int reach_worker_main(void)
 {
 	struct buf request;
 	struct complaint why;
 	prctl(PR_SET_NAME, "cratond-reach");
-	worker_outlive_supervisor();
 	log_to_stderr(LOG_ERROR_LINE);
 
 	buf_init(&request, WORKER_MESSAGE_SIZE_MAX);

@@ -198,8 +198,8 @@ bool pin_check_is_worker(int argc, char *const argv[])
 }
 
 /* Runs the worker process that checks the PIN, and returns its exit status. If the node is killed,
- * the worker goes on, but it never runs longer than ORPHAN_S seconds. It goes on because SoftHSM
- * rewrites the token's file during a login, and must not be interrupted in that. */
+ * the worker goes on, but it never runs longer than ORPHAN_S seconds. It goes on so that it
+ * records whether the token has refused the PIN. */
 int pin_check_serve(void)
 {
 	struct pin_trial trial = { .new_pin = NULL };

@@ -183,9 +183,9 @@ static enum pin_verdict check_pin(struct pin_watch *watch, const struct secret *
 	const struct pin_check check = { watch->node->config, watch->node->cluster_secret, pin,
 		                         .has_logged_in = has_logged_in };
 	struct complaint why = { "" };
-	token_begin_outside_login(watch->node->token);
+	token_begin_use(watch->node->token, TOKEN_USE_LONG, 0);
 	enum pin_verdict verdict = pin_check_run_in_node(&check, &watch->is_running, &why);
-	token_end_outside_login(watch->node->token);
+	token_end_use(watch->node->token, TOKEN_USE_LONG);
 	if (verdict == PIN_UNCHECKED)
 		log_debug("node", "token PIN not checked reason=\"%s\"", why.text);
 	return verdict;

@@ -2,7 +2,6 @@
 
 A node ends only when it is told to, or when a fault is on that ends it."""
 import configparser
-import glob
 import os
 import re
 import select
@@ -50,7 +49,6 @@ class Node:
         self.disk = None     # its state folder, if that can lose power (faults_power.py)
         self.is_wanted = False     # to run: while it is, it may not end
         self.status_to_come = None     # what it has to end with, now that it was told to; None: whatever it is
-        self.token_files = {}     # contents by path, as of the last start
 
     def path(self, name):
         return os.path.join(self.folder, name)
@@ -60,18 +58,7 @@ class Node:
         environment = ["%s=%s" % pair for pair in self.environment.items()]
         return self.inside + ["env", *environment, self.cratond, "-c", self.path("cratond.conf"), *words]
 
-    def repair_token(self):
-        """SoftHSM truncates and rewrites this file at each login, so a kill can leave it empty. An HSM survives the death of its client."""
-        for path in glob.glob(self.path("tokens/*/token.object")) + glob.glob(self.path("second/tokens/*/token.object")):
-            with open(path, "r+b") as file:
-                contents = file.read()
-                if contents:
-                    self.token_files[path] = contents
-                else:
-                    file.write(self.token_files.get(path, b""))
-
     def start(self):
-        self.repair_token()
         self.is_wanted = True
         with open(self.path("log"), "ab") as log:
             self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log)

@@ -42,8 +42,6 @@ class Owner:
         self.tokens[node], self.recorded[node] = token, token.dump()
 
     def compare(self, node):
-        if not node.is_wanted:
-            node.repair_token()
         found, recorded = self.tokens[node].dump(), self.recorded[node]
         differing = [each for each in found + recorded if found.count(each) != recorded.count(each)]
         must(not differing, f"the owner's objects in the token of {node.name} have changed: {differing}")

@@ -1,6 +1,5 @@
 /* Performs the call of a proof in a token, and checks its output. */
 #include "common/base/array.h"
-#include "common/base/signal_delay.h"
 #include "common/cryptoki/proof/proof_call.h"
 #include "common/messages/bytes.h"
 #include <string.h>
@@ -18,9 +17,7 @@ static void log_in_for_use(const struct proof_key *key)
 	if (!key->pin || !attribute_list_bool(&key->attributes, CKA_ALWAYS_AUTHENTICATE, false))
 		return;
 
-	signal_delay_begin();
 	key->p11->C_Login(key->session, CKU_CONTEXT_SPECIFIC, key->pin->data, key->pin->size);
-	signal_delay_end();
 }
 
 static CK_RV run_operation(struct proof_call *call, const struct proof_key *key, uint8_t *out,

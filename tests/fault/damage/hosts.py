@@ -106,7 +106,6 @@ class Hosts(DamageCluster):
         """As in docs/operations.md, with the old token."""
         node.is_wanted = False
         node.end(signal.SIGKILL)
-        node.repair_token()
         shutil.rmtree(node.path("damaged"), ignore_errors=True)
         os.rename(node.path("state"), node.path("damaged"))
         os.mkdir(node.path("state"), 0o700)

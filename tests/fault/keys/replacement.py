@@ -22,7 +22,6 @@ KILL_GROWTH = 1.3, 3  # Each repetition gets further than the last, by a factor 
 def find_most_advanced(nodes, dice):
     """Returns the node to convert. All nodes have ended."""
     def read_position(node):
-        node.repair_token()
         position = read_json(node.command("domain", "replace", "--dry-run", "--json"))["position"]
         return position["era"], position["term"], position["entry"]
     return max(dice.sample(nodes, len(nodes)), key=read_position)
@@ -84,8 +83,6 @@ class Rejoining(Joining):
         self.join.kill()
         self.add.kill()
         self.hosts.cluster.until("nothing is left of `cratond join`, or it had done its work", self.is_free_or_done)
-        if self.join.have_all_ended():
-            self.node.repair_token()
 
     def abandon(self, key_count):
         """Leaves the join unfinished. With None, the administrator never runs `member add`."""
@@ -143,7 +140,6 @@ class Replacement:
             process.kill()
             output, errors = process.communicate()
         run(["flock", self.node.path("state/node.lock"), "flock", self.node.path("state"), "true"])  # The traced process ends after kill-at.
-        self.node.repair_token()
 
         if process.returncode in (128 + signal.SIGKILL, -signal.SIGKILL):
             self.history.add(op="replace-kill", node=self.node.name, change=change, stage=self.find_stage())

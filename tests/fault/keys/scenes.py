@@ -156,7 +156,6 @@ def kill_nodes(world):
 def join_others(world, first, others, kind=Joining, kills=None):
     """`kills` has the argument of Rejoining.interrupt for some of the nodes."""
     for node in others:
-        node.repair_token()
         joining = kind(world.hosts, node, first)
         joining.start()
         if kills and node in kills:
@@ -177,7 +176,6 @@ def restore_last_backup(world, first):
         world.hosts.lose_disk(node)
     for node in others:
         world.cluster.exclude(node)
-    first.repair_token()
     said = run(first.command("restore", backup.path, "--yes"))
     operators.commands.backups.note_restore(backup, int(re.search(r"goes on from entry (\d+)", said)[1]))
     operators.history.add(op="restore", file=backup.path, versions=backup.versions)
@@ -326,7 +324,6 @@ def replace_abandoned(world, dice):
     world.begins(node)
     world.clients.list_settled()
     kill_nodes(world)
-    node.repair_token()
     Replacement(world.cluster, node, world.clients.history).abandon(dice)
     start_nodes(world)
     world.clients.audit(members=world.cluster.names)
@@ -431,7 +428,6 @@ def replace_by_advice(world, dice):
 def convert_alone(world, first):
     """The nodes have ended. The replacement is not killed, because the scenes above do that. Returns the folder with the old state."""
     world.clients.copy_files()
-    first.repair_token()
     result = Replacement(world.cluster, first, world.clients.history).run_to_end()
     start_converted(world, first, result)
     return result["old_state"]
@@ -544,7 +540,6 @@ def go_back_converted(world, dice):
 
 def join_again(world, first, node):
     """Returns the finished join."""
-    node.repair_token()
     joining = Rejoining(world.hosts, node, first)
     joining.start()
     joining.must_succeed()
@@ -596,7 +591,6 @@ def go_back_unfinished(world, dice):
     adviser.obey(SAVE)
     change_spare(world, adviser, spare)
 
-    ahead.repair_token()
     joining = Rejoining(world.hosts, ahead, first)
     joining.abandon(key_count)
 

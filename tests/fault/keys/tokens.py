@@ -77,11 +77,7 @@ class Tokens:
         """Kills the command before this change to a file. Returns None if it was killed, and otherwise its status and output."""
         if change:
             words = [self.cluster.build + "/tests/support/kill-at", str(change), *words]
-        if host:
-            host.repair_token()
         done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
-        if host:
-            host.repair_token()
         self.backups.collect()
 
         is_killed = done.returncode == 128 + signal.SIGKILL and change > 0

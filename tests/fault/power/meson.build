@@ -8,6 +8,7 @@ power_programs = {
   'certificates': command_scenario_deps,
   'kmip': [kmip_dep],
   'log': [raft_log_dep],
+  'softhsm': [token_access_dep, softhsm_support_dep, kill_at_support_dep],
   'directory': [store_dep, sqlite, declare_dependency(link_with: store_world)],
 }
 foreach name, modules : power_programs

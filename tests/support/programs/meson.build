@@ -20,7 +20,6 @@ teller_program = executable('teller', 'teller.c', link_with: bench_module_lib, i
 clock_ahead = shared_library('clock-ahead', 'clock_ahead.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 hold_backup = shared_library('hold-backup', 'hold_backup.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 kill_at_rename = shared_library('kill-at-rename', 'kill_at_rename.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
-signal_in_login = shared_library('signal-in-login', 'signal_in_login.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 swap_directory = shared_library('swap-directory', 'swap_directory.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 kill_at_sync = shared_library('kill-at-sync', 'kill_at_sync.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 kill_at_send = shared_library('kill-at-send', 'kill_at_send.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')

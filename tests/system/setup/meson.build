@@ -1,6 +1,5 @@
 # `cratond init` and `cratond join`. ../meson.build explains the tables.
 needs = {
-  'interrupted-login': signal_in_login,
   'join': [keys_program, fault_token],
   'join-kills': [fault_token, kill_at_rename],
   'setup-again': kill_at_program,
@@ -9,7 +8,6 @@ needs = {
   'wrong-address-cases': kill_at_rename,
 }
 runs = {
-  'interrupted-login': {},
   'join': { 'waits': 25 },
   'join-code': {},
   'join-kills': { 'in': ['integration'] },

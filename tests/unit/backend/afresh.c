@@ -137,33 +137,6 @@ static void a_probe_tells_a_sessions_trouble_from_the_tokens(void)
 	house_close(&house);
 }
 
-/* As SoftHSM answers while another process rewrites the token's file. */
-static CK_RV get_blank_token_info(CK_SLOT_ID slot, CK_TOKEN_INFO *info)
-{
-	(void)slot;
-	memset(info, ' ', sizeof *info);
-	return CKR_OK;
-}
-
-static void health_check_reads_no_token_info_during_outside_login(void)
-{
-	struct house house;
-	house_open(&house, 1);
-	struct token *token = house.tokens[0];
-	CK_FUNCTION_LIST *p11 = token_functions(token);
-	CK_C_GetTokenInfo get_token_info = p11->C_GetTokenInfo;
-	token_begin_outside_login(token);
-	token_begin_outside_login(token);
-	p11->C_GetTokenInfo = get_blank_token_info;
-	CHECK_EQUAL(domain_probe(house.domains[0]), CKR_OK);
-	token_end_outside_login(token);
-	CHECK_EQUAL(domain_probe(house.domains[0]), CKR_OK);
-	token_end_outside_login(token);
-	CHECK_EQUAL(domain_probe(house.domains[0]), CKR_TOKEN_NOT_RECOGNIZED);
-	p11->C_GetTokenInfo = get_token_info;
-	house_close(&house);
-}
-
 /* Who is on his way to the token does not know yet that it is being started afresh (ThreadSanitizer would). */
 struct onlooker {
 	struct token *token;
@@ -292,7 +265,6 @@ TESTS("backend: afresh",
       SAY(a_session_laid_aside_ends_with_its_generation),
       SAY(while_it_is_shut_nobody_gets_in_and_nobody_is_waited_for_in_vain),
       SAY(a_probe_tells_a_sessions_trouble_from_the_tokens),
-      SAY(health_check_reads_no_token_info_during_outside_login),
       SAY(its_functions_are_the_same_before_and_after_and_meanwhile),
       SAY(a_pin_that_was_refused_is_not_tried_again),
       SAY(token_without_copies_is_asked_for_one_only_when_it_is_opened))

@@ -193,9 +193,9 @@ static void running_request_postpones_reinitialisation(void)
 static void login_of_a_worker_postpones_reinitialisation(void)
 {
 	start_node();
-	token_begin_outside_login(house.node->token);
+	token_begin_use(house.node->token, TOKEN_USE_LONG, 0);
 	CU_ASSERT_FALSE(try_reclaim());
-	token_end_outside_login(house.node->token);
+	token_end_use(house.node->token, TOKEN_USE_LONG);
 	CU_ASSERT_TRUE(try_reclaim());
 }
 

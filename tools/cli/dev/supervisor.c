@@ -4,10 +4,10 @@
 #include "common/base/child.h"
 #include "common/base/clock.h"
 #include "common/base/log/log.h"
-#include "common/base/write/place.h"
 #include "tools/cli/dev/control.h"
 #include "tools/cli/dev/dev.h"
 #include "tools/cli/dev/dev_tpm.h"
+#include "common/base/write/overwrite.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -23,7 +23,6 @@
 #define RESTART_LAST_MS 5000
 #define STEADY_MS 5000           /* a node that ran this long is restarted at once */
 #define STOP_MS 20000            /* for a node to end after SIGTERM */
-#define WORKERS_MS 20000         /* the longest that a node's start waits for the workers of its last run */
 #define LOOK_EVERY_MS 20
 #define LINE_PATIENCE_MS 2000
 
@@ -39,11 +38,9 @@ struct process {
 	pid_t pid;               /* 0: not running */
 	bool is_wanted;
 	bool is_restart;         /* the next start was not asked for, and counts in `restarts` */
-	bool is_waiting;         /* its start waits for the workers of its last run */
 	int64_t started_ms;
 	int64_t restart_at_ms;   /* if wanted and not running */
 	int64_t delay_ms;
-	deadline_ms wait_until;  /* the end of WORKERS_MS */
 	unsigned restarts, failures; /* as in struct process_status */
 	char ending[64];
 };
@@ -56,56 +53,22 @@ struct supervisor {
 	bool is_over;
 };
 
-/* A node's workers (backend/worker/worker.h) can outlive it for some seconds. During their login,
- * a SoftHSM token's file is empty for a moment, and a node that starts then does not find the token.
- * So a node starts only after the workers of its last run have ended, as under systemd.
- *
- * To notice their end, the supervisor locks the node's log and gives that descriptor to the node,
- * whose workers inherit it. This function returns false while an earlier run holds such a lock, but
- * only for WORKERS_MS: a token's module may have passed the log to a process that never ends.
- * Otherwise it locks `log` for the next run. */
-static bool claim_log(struct process *process, int log)
-{
-	bool is_held = flock(log, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-	bool was_waiting = process->is_waiting;
-	process->is_waiting = is_held && !deadline_passed(process->wait_until);
-	if (process->is_waiting) {
-		if (!was_waiting)
-			log_info("dev", "dev node awaits old child processes name=%s", process->name);
-		return false;
-	}
-
-	if (is_held)
-		log_warn("dev", "dev node starts beside old processes name=%s", process->name);
-	flock(log, LOCK_SH | LOCK_NB);
-	return true;
-}
-
-/* Starts a node or the KMIP server. Returns its pid, 0 if it must wait, or -1 after a failure. */
-static pid_t spawn_server(const struct supervisor *supervisor, struct process *process)
+/* Starts a node or the KMIP server. Returns its pid, or -1 after a failure. */
+static pid_t spawn_server(const struct supervisor *supervisor, const struct process *process)
 {
 	const struct dev *dev = &supervisor->dev;
 	bool is_kmip = process == &supervisor->processes[KMIP_PLACE];
-	int log = file_open(dev_path(dev, process->node, "log"), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-	if (!is_kmip && !claim_log(process, log)) {
-		close(log);
-		return 0;
-	}
-
 	const char *argv[] = { is_kmip ? supervisor->programs.kmip : supervisor->programs.cratond, "-c",
 	                       dev_path(dev, process->node, is_kmip ? "kmip.conf" : "cratond.conf"), NULL };
-	struct child child = { .argv = argv, CHILD_FDS(-1, log, log), .log = dev_path(dev, process->node, "log"),
+	struct child child = { .argv = argv, .log = dev_path(dev, process->node, "log"),
 	                       .orphan_signal = SIGTERM };
 	if (!process->started_ms)
 		dev_reserve_ports(process->node);
-	pid_t pid = child_start(&child);
-	if (log >= 0)
-		close(log);
-	return pid;
+	return child_start(&child);
 }
 
-/* Returns as spawn_server does. */
-static pid_t spawn_process(const struct supervisor *supervisor, struct process *process)
+/* Returns the pid, 0 if the process must wait, or -1 after a failure. */
+static pid_t spawn_process(const struct supervisor *supervisor, const struct process *process)
 {
 	if (process < &supervisor->processes[FIRST_TPM_PLACE])
 		return spawn_server(supervisor, process);
@@ -142,7 +105,6 @@ static void process_ended(struct process *process)
 	process->pid = 0;
 	process->is_wanted &= end.status != EX_CONFIG; /* its operator has to do something first */
 	process->is_restart = true;
-	process->wait_until = deadline_in(WORKERS_MS);
 	process->restart_at_ms = was_steady ? now : now + process->delay_ms;
 	process->failures += !was_steady;
 	process->delay_ms = was_steady ? RESTART_FIRST_MS : process->delay_ms * 2;
@@ -217,10 +179,6 @@ static void stop_all(struct supervisor *supervisor)
 
 static void start_wanted(struct supervisor *supervisor, struct process *process)
 {
-	if (!process->is_wanted) {
-		process->wait_until = deadline_in(WORKERS_MS);
-		process->is_waiting = false;
-	}
 	process->is_wanted = true;
 	process->is_restart = false;
 	process->delay_ms = RESTART_FIRST_MS;
@@ -366,7 +324,7 @@ static enum err hold_pid_file(const struct dev *dev, struct complaint *complaint
 	int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) != 0)
 		return complain(complaint, ERR_BUSY, "%s: %s; another supervisor runs this cluster", path, strerror(errno));
-	if (ftruncate(fd, 0) != 0 || dprintf(fd, "%d\n", (int)getpid()) < 0)
+	if (!file_write_pid(fd))
 		return complain(complaint, ERR_IO, "%s: %s", path, strerror(errno));
 	return ERR_OK; /* the fd stays open on purpose */
 }

@@ -333,7 +333,7 @@ static enum err complete_placement(struct extraction *task)
 		                "the command, or add --accept-missing to finish without them",
 		                task->failed);
 
-	/* SoftHSM does not sync its files. The objects must be on disk before the journal calls
+	/* A module may not sync its files. The objects must be on disk before the journal calls
 	 * them complete, and before the token loses the keys that could place them again. */
 	if (!task->options->is_dry_run)
 		sync();

@@ -92,7 +92,7 @@ static enum err prepare_commit(struct replace_task *task, uint64_t *era)
 	if (err != ERR_OK)
 		return err;
 
-	/* SoftHSM does not sync its files, and PKCS#11 does not tell where a module keeps them. The
+	/* A module may not sync its files, and PKCS#11 does not tell where it keeps them. The
 	 * new state must not reach the disk before the only keys that open it. */
 	replace_close_token(task);
 	sync();

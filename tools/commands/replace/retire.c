@@ -362,7 +362,7 @@ static enum err remove_chosen(struct retire_task *task)
 	for (size_t i = 0; err == ERR_OK && i < task->chosen.count; i++)
 		err = remove_domain(task, &task->chosen.entries[i]);
 
-	/* SoftHSM does not sync its files, so a power failure could bring the keys back. */
+	/* SoftHSM does not sync a removal, so a power failure could bring the keys back. */
 	sync();
 	if (err == ERR_OK)
 		advise_spare_check(task);
