@@ -28,6 +28,7 @@ static const char settings[] =
 	"PRAGMA journal_mode = WAL;"
 	"PRAGMA synchronous = FULL;"
 	"PRAGMA cell_size_check = ON;"
+	"PRAGMA secure_delete = ON;" /* only some builds of SQLite wipe deleted entries by default */
 	"PRAGMA journal_size_limit = 67108864;";
 
 enum err log_table_complain(const struct log_table *table, int result, struct complaint *complaint)

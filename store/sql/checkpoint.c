@@ -1,7 +1,6 @@
 #include "store/sql/checkpoint.h"
 #include "common/base/log/log.h"
 #include "common/base/path.h"
-#include "common/base/sqlite_file.h"
 #include "common/base/thread_name.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -233,7 +232,7 @@ static bool rewrite_file(struct database *writer, int which)
 {
 	sqlite3_file *file = NULL;
 	return sqlite3_file_control(writer->db, "main", which, (void *)&file) == SQLITE_OK &&
-	       file && file->pMethods && sqlite_file_rewrite(file) == SQLITE_OK &&
+	       file && file->pMethods && page_guard_rewrite(file) == SQLITE_OK &&
 	       file->pMethods->xSync(file, SQLITE_SYNC_FULL) == SQLITE_OK;
 }
 

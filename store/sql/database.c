@@ -74,7 +74,8 @@ static bool configure(struct database *database, enum database_mode mode)
 	/* A file somebody else wrote gets no say in what runs. */
 	sqlite3_db_config(database->db, SQLITE_DBCONFIG_DEFENSIVE, 1, (int *)NULL);
 	sqlite3_db_config(database->db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, (int *)NULL);
-	bool ok = database_exec(database, "PRAGMA cell_size_check = ON");
+	/* Only some builds of SQLite wipe deleted rows by default. */
+	bool ok = database_exec(database, "PRAGMA cell_size_check = ON; PRAGMA secure_delete = ON");
 	if (mode == DATABASE_WRITE)
 		ok = ok && database_exec(database, "PRAGMA synchronous = NORMAL")
 		     && database_exec(database, "PRAGMA cache_size = -16000")

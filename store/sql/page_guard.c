@@ -1,7 +1,12 @@
 /* The page guard is an SQLite VFS that wraps another VFS, and replaces three methods of its files:
  * xRead, xWrite and xShmLock. For the layout of the write-ahead log (WAL) and its locks, see
- * https://www.sqlite.org/walformat.html. */
+ * https://www.sqlite.org/walformat.html.
+ *
+ * The guard divides each file into blocks, and keeps a checksum for each. A block is a page, the
+ * WAL's header or a frame's header. The sizes of SQLite's reads depend on its version, so the guard
+ * assumes none: it reads and checks every block that a read touches. */
 #include "store/sql/page_guard.h"
+#include "common/base/sqlite_file.h"
 #include "common/base/sqlite_wal.h"
 #include "store/sql/database.h"
 #include <endian.h>
@@ -9,12 +14,12 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define VFS_NAME "craton-guard"
 #define WAL_HEADER_SIZE 32
 #define FRAME_HEADER_SIZE 24
 #define FRAME_SIZE (FRAME_HEADER_SIZE + DATABASE_PAGE_SIZE)
-#define WRITE_LOCK 0
 #define FIRST_READ_LOCK 3
 
 /* The highest page number that is accepted. This many pages are 128 GiB, and a directory has at
@@ -34,7 +39,8 @@ struct guarded_page {
 };
 
 struct guarded_frame {
-	uint64_t stored;
+	/* The checksums of the frame's page and of its header. */
+	uint64_t stored, header;
 
 	/* The number of the page in this frame, or 0 if it is not known. */
 	uint32_t page;
@@ -49,6 +55,7 @@ struct page_guard {
 	struct guarded_page *pages;
 	struct guarded_frame *frames;
 	size_t page_count, frame_count;
+	uint64_t wal_header; /* the checksum of the WAL's header */
 	struct complaint damage;
 };
 
@@ -58,15 +65,27 @@ struct guarded_file {
 	sqlite3_io_methods methods;
 	const sqlite3_io_methods *real;
 
+	/* True during page_guard_rewrite, whose reads and writes bypass the guard. */
+	bool is_rewriting;
+
 	/* The state of the same connection's main database file, which may be this file. The fields
 	 * below are used only in the state of the main file. */
 	struct guarded_file *main;
 
 	struct page_guard *guard;
-	bool is_reading, is_writing;
+	bool is_reading;
 
 	/* The number of commits when the connection's transaction began. */
 	uint64_t commits_seen;
+};
+
+enum block_kind { BLOCK_MAIN_PAGE, BLOCK_WAL_HEADER, BLOCK_FRAME_HEADER, BLOCK_FRAME_PAGE };
+
+/* A range of a file that has one checksum. */
+struct guarded_block {
+	enum block_kind kind;
+	sqlite3_int64 offset;
+	int size;
 };
 
 static sqlite3_vfs *real_vfs;
@@ -101,6 +120,20 @@ static uint64_t sum_page(const uint8_t *page)
 	uint64_t sum = 0;
 	for (size_t i = 0; i < 4; i++)
 		sum = mix_word(sum, lanes[i]);
+	return sum;
+}
+
+static uint64_t sum_block(const struct guarded_block *block, const uint8_t *data)
+{
+	if (block->size == DATABASE_PAGE_SIZE)
+		return sum_page(data);
+
+	uint64_t sum = 1;
+	uint64_t word;
+	for (size_t at = 0; at < (size_t)block->size; at += sizeof word) {
+		memcpy(&word, data + at, sizeof word);
+		sum = mix_word(sum, word);
+	}
 	return sum;
 }
 
@@ -153,7 +186,7 @@ static struct guarded_frame *find_frame_locked(struct page_guard *guard, sqlite3
 	return &frames[index];
 }
 
-/* ---- reads and writes of one page; each function returns an SQLite result code */
+/* ---- reads and writes of one block; each function returns an SQLite result code */
 
 static int check_newest_locked(const struct guarded_file *main, size_t number, uint64_t sum)
 {
@@ -223,20 +256,78 @@ static int record_frame_locked(struct page_guard *guard, sqlite3_int64 offset, u
 	return SQLITE_OK;
 }
 
-/* Notes which database page the WAL frame at `offset` holds. The frame's header begins with that
- * page's number. */
-static int record_header(struct page_guard *guard, sqlite3_int64 offset, const void *header)
+static int check_header_locked(struct page_guard *guard, sqlite3_int64 offset, uint64_t sum)
 {
+	struct guarded_frame *frame = find_frame_locked(guard, offset);
+	if (!frame)
+		return SQLITE_NOMEM;
+	return match_sum(&frame->header, sum) ? SQLITE_OK : SQLITE_CORRUPT;
+}
+
+/* Also notes which database page the WAL frame holds. The header begins with that page's number. */
+static int record_header_locked(struct page_guard *guard, sqlite3_int64 offset, uint64_t sum,
+                                const void *header)
+{
+	struct guarded_frame *frame = find_frame_locked(guard, offset);
 	uint32_t number;
+	if (!frame)
+		return SQLITE_NOMEM;
+
 	memcpy(&number, header, sizeof number);
+	frame->page = be32toh(number);
+	frame->header = sum;
+	return SQLITE_OK;
+}
+
+static int check_block(const struct guarded_file *main, const struct guarded_block *block,
+                       const void *data)
+{
+	struct page_guard *guard = main->guard;
+	uint64_t sum = sum_block(block, data);
+	int result = SQLITE_CORRUPT;
 
 	pthread_mutex_lock(&guard->lock);
-	struct guarded_frame *frame = find_frame_locked(guard, offset);
-	if (frame)
-		frame->page = be32toh(number);
+	switch (block->kind) {
+	case BLOCK_MAIN_PAGE:
+		result = check_main_locked(main, block->offset, sum);
+		break;
+	case BLOCK_WAL_HEADER:
+		result = match_sum(&guard->wal_header, sum) ? SQLITE_OK : SQLITE_CORRUPT;
+		break;
+	case BLOCK_FRAME_HEADER:
+		result = check_header_locked(guard, block->offset, sum);
+		break;
+	case BLOCK_FRAME_PAGE:
+		result = check_frame_locked(main, block->offset, sum);
+		break;
+	}
 	pthread_mutex_unlock(&guard->lock);
+	return result;
+}
 
-	return frame ? SQLITE_OK : SQLITE_NOMEM;
+static int record_block(struct page_guard *guard, const struct guarded_block *block,
+                        const void *data)
+{
+	uint64_t sum = sum_block(block, data);
+	int result = SQLITE_OK;
+
+	pthread_mutex_lock(&guard->lock);
+	switch (block->kind) {
+	case BLOCK_MAIN_PAGE:
+		result = record_main_locked(guard, block->offset, sum);
+		break;
+	case BLOCK_WAL_HEADER:
+		guard->wal_header = sum;
+		break;
+	case BLOCK_FRAME_HEADER:
+		result = record_header_locked(guard, block->offset, sum, data);
+		break;
+	case BLOCK_FRAME_PAGE:
+		result = record_frame_locked(guard, block->offset, sum);
+		break;
+	}
+	pthread_mutex_unlock(&guard->lock);
+	return result;
 }
 
 /* ---- the VFS */
@@ -251,18 +342,21 @@ static bool is_wal(const struct guarded_file *file)
 	return file != file->main;
 }
 
-static bool is_frame_start(const struct guarded_file *file, sqlite3_int64 offset)
+/* Returns the block that contains the byte at `offset`. */
+static struct guarded_block find_block(const struct guarded_file *file, sqlite3_int64 offset)
 {
-	return is_wal(file) && offset % FRAME_SIZE == WAL_HEADER_SIZE;
-}
+	if (!is_wal(file))
+		return (struct guarded_block){ BLOCK_MAIN_PAGE,
+			                       offset - (offset % DATABASE_PAGE_SIZE),
+			                       DATABASE_PAGE_SIZE };
+	if (offset < WAL_HEADER_SIZE)
+		return (struct guarded_block){ BLOCK_WAL_HEADER, 0, WAL_HEADER_SIZE };
 
-static bool is_page(const struct guarded_file *file, int size, sqlite3_int64 offset)
-{
-	if (size != DATABASE_PAGE_SIZE)
-		return false;
-	if (is_wal(file))
-		return is_frame_start(file, offset - FRAME_HEADER_SIZE);
-	return offset % DATABASE_PAGE_SIZE == 0;
+	sqlite3_int64 frame = offset - ((offset - WAL_HEADER_SIZE) % FRAME_SIZE);
+	if (offset < frame + FRAME_HEADER_SIZE)
+		return (struct guarded_block){ BLOCK_FRAME_HEADER, frame, FRAME_HEADER_SIZE };
+	return (struct guarded_block){ BLOCK_FRAME_PAGE, frame + FRAME_HEADER_SIZE,
+		                       DATABASE_PAGE_SIZE };
 }
 
 static int refuse_read(const struct guarded_file *file, const char *kind, sqlite3_int64 offset)
@@ -274,75 +368,115 @@ static int refuse_read(const struct guarded_file *file, const char *kind, sqlite
 	return SQLITE_CORRUPT;
 }
 
-static int check_page(const struct guarded_file *file, const void *data, sqlite3_int64 offset)
+static int read_real(sqlite3_file *base, void *data, int size, sqlite3_int64 offset)
 {
-	struct page_guard *guard = file->main->guard;
-	uint64_t sum = sum_page(data);
-	int result;
-
-	pthread_mutex_lock(&guard->lock);
-	if (is_wal(file))
-		result = check_frame_locked(file->main, offset, sum);
-	else
-		result = check_main_locked(file->main, offset, sum);
-	pthread_mutex_unlock(&guard->lock);
-
-	if (result == SQLITE_CORRUPT)
-		return refuse_read(file, "a damaged or outdated", offset);
+	const struct guarded_file *file = get_guarded(base);
+	int result = file->real->xRead(base, data, size, offset);
+	if (result == SQLITE_IOERR_READ || result == SQLITE_IOERR_CORRUPTFS)
+		return refuse_read(file, "an unreadable", offset);
 	return result;
+}
+
+static int read_block(sqlite3_file *base, const struct guarded_block *block, void *data)
+{
+	const struct guarded_file *file = get_guarded(base);
+	int result = read_real(base, data, block->size, block->offset);
+	if (result == SQLITE_IOERR_SHORT_READ)
+		return refuse_read(file, "a missing", block->offset);
+	if (result != SQLITE_OK)
+		return result;
+
+	result = check_block(file->main, block, data);
+	if (result == SQLITE_CORRUPT)
+		return refuse_read(file, "a damaged or outdated", block->offset);
+	return result;
+}
+
+/* Reads `size` bytes from `offset` on, which lie inside `block`. They are copied from the block
+ * that was checked, because a second read of the disk could return other bytes. */
+static int read_from_block(sqlite3_file *base, const struct guarded_block *block, void *data,
+                           int size, sqlite3_int64 offset)
+{
+	uint8_t whole[DATABASE_PAGE_SIZE];
+	if (size == block->size)
+		return read_block(base, block, data);
+
+	int result = read_block(base, block, whole);
+	if (result == SQLITE_OK)
+		memcpy(data, whole + (offset - block->offset), (size_t)size);
+	return result;
+}
+
+/* Returns true if SQLite is rebuilding the WAL's index: it then reads the WAL's header and whole
+ * frames, outside any transaction. */
+static bool is_recovery(const struct guarded_file *file, int size, sqlite3_int64 offset)
+{
+	struct guarded_block block = find_block(file, offset);
+	if (file->main->is_reading || block.offset != offset)
+		return false;
+
+	return (block.kind == BLOCK_WAL_HEADER && size == WAL_HEADER_SIZE) ||
+	       (block.kind == BLOCK_FRAME_HEADER && size == FRAME_SIZE);
+}
+
+/* A recovery reads past the last commit, where a failed write may have left any bytes. So it is
+ * left to SQLite's own checksums, and each page is checked when it is read for use. In a WAL from
+ * an earlier run, the headers tell the guard which page each frame holds. */
+static int read_for_recovery(sqlite3_file *base, void *data, int size, sqlite3_int64 offset)
+{
+	const struct guarded_file *file = get_guarded(base);
+	struct page_guard *guard = file->main->guard;
+	struct guarded_block header = find_block(file, offset);
+
+	int result = read_real(base, data, size, offset);
+	if (result != SQLITE_OK || guard->commits)
+		return result;
+	return record_block(guard, &header, data);
 }
 
 static int read_guarded(sqlite3_file *base, void *data, int size, sqlite3_int64 offset)
 {
-	struct guarded_file *file = get_guarded(base);
-	struct page_guard *guard = file->main->guard;
-	int result = file->real->xRead(base, data, size, offset);
-	if (!guard)
-		return result;
+	const struct guarded_file *file = get_guarded(base);
+	if (!file->main->guard || file->is_rewriting)
+		return file->real->xRead(base, data, size, offset);
+	if (is_recovery(file, size, offset))
+		return read_for_recovery(base, data, size, offset);
 
-	bool is_short = result == SQLITE_IOERR_SHORT_READ;
-	if (result == SQLITE_IOERR_READ || result == SQLITE_IOERR_CORRUPTFS)
-		return refuse_read(file, "an unreadable", offset);
-	if (is_short && is_page(file, size, offset))
-		return refuse_read(file, "a missing", offset);
-	if (result != SQLITE_OK)
-		return result;
+	int result = SQLITE_OK;
+	for (int done = 0; result == SQLITE_OK && done < size;) {
+		sqlite3_int64 at = offset + done;
+		struct guarded_block block = find_block(file, at);
+		int part = (int)MIN(size - done, block.offset + block.size - at);
 
-	/* When SQLite recovers a WAL from an earlier run, it reads whole frames. Their headers tell
-	 * the guard which page each frame holds. */
-	if (size == FRAME_SIZE && is_frame_start(file, offset) && !guard->commits)
-		return record_header(guard, offset, data);
-	return is_page(file, size, offset) ? check_page(file, data, offset) : SQLITE_OK;
-}
-
-static int write_guarded(sqlite3_file *base, const void *data, int size, sqlite3_int64 offset)
-{
-	struct guarded_file *file = get_guarded(base);
-	struct page_guard *guard = file->main->guard;
-	int result = file->real->xWrite(base, data, size, offset);
-
-	/* Writes to the WAL outside a write transaction are not recorded. Only sqlite_file_rewrite
-	 * makes them, and it writes the same bytes again. */
-	if (!guard || result != SQLITE_OK || (is_wal(file) && !file->main->is_writing))
-		return result;
-
-	if (size == FRAME_HEADER_SIZE && is_frame_start(file, offset))
-		return record_header(guard, offset, data);
-	if (!is_page(file, size, offset))
-		return SQLITE_OK;
-
-	uint64_t sum = sum_page(data);
-	pthread_mutex_lock(&guard->lock);
-	if (is_wal(file))
-		result = record_frame_locked(guard, offset, sum);
-	else
-		result = record_main_locked(guard, offset, sum);
-	pthread_mutex_unlock(&guard->lock);
+		result = read_from_block(base, &block, (uint8_t *)data + done, part, at);
+		done += part;
+	}
 	return result;
 }
 
-/* The xShmLock method. It watches SQLite's locks, to know when the connection is in a read or a
- * write transaction. At a read lock, it stores the number of commits so far in `commits_seen`. The
+/* Records each block that the write covers completely. SQLite writes no parts of blocks. If it did,
+ * the next read of such a block would be refused. */
+static int write_guarded(sqlite3_file *base, const void *data, int size, sqlite3_int64 offset)
+{
+	const struct guarded_file *file = get_guarded(base);
+	struct page_guard *guard = file->main->guard;
+	int result = file->real->xWrite(base, data, size, offset);
+	if (!guard || file->is_rewriting)
+		return result;
+
+	for (sqlite3_int64 at = offset; result == SQLITE_OK && at < offset + size;) {
+		struct guarded_block block = find_block(file, at);
+		sqlite3_int64 end = block.offset + block.size;
+
+		if (block.offset == at && end <= offset + size)
+			result = record_block(guard, &block, (const uint8_t *)data + (at - offset));
+		at = end;
+	}
+	return result;
+}
+
+/* The xShmLock method. It watches SQLite's locks, to know when the connection is in a
+ * transaction. At a read lock, it stores the number of commits so far in `commits_seen`. The
  * transaction sees at least those commits, because SQLite chooses its snapshot only after it has
  * taken that lock. */
 static int lock_guarded(sqlite3_file *base, int lock, int count, int flags)
@@ -352,8 +486,6 @@ static int lock_guarded(sqlite3_file *base, int lock, int count, int flags)
 	if (!file->guard || result != SQLITE_OK)
 		return result;
 
-	if (lock == WRITE_LOCK)
-		file->is_writing = flags & SQLITE_SHM_LOCK;
 	if (lock >= FIRST_READ_LOCK && (flags & SQLITE_SHM_SHARED)) {
 		file->is_reading = flags & SQLITE_SHM_LOCK;
 		file->commits_seen = file->guard->commits;
@@ -438,6 +570,14 @@ void page_guard_attach(struct page_guard *guard, sqlite3 *db)
 	get_guarded(file)->guard = guard;
 }
 
+int page_guard_rewrite(sqlite3_file *file)
+{
+	get_guarded(file)->is_rewriting = true;
+	int result = sqlite_file_rewrite(file);
+	get_guarded(file)->is_rewriting = false;
+	return result;
+}
+
 void page_guard_commit(struct page_guard *guard)
 {
 	if (guard)
@@ -492,6 +632,7 @@ void page_guard_reset(struct page_guard *guard)
 	guard->pages = NULL;
 	guard->frames = NULL;
 	guard->page_count = guard->frame_count = 0;
+	guard->wal_header = 0;
 	guard->commits = 0;
 	guard->has_damage = false;
 	pthread_mutex_unlock(&guard->lock);

@@ -1,6 +1,7 @@
 /* A page guard notices when the disk returns other bytes than SQLite has written. It keeps a
- * checksum of each page of one database and of its write-ahead log, and compares it at each read.
- * So it also covers SQLite's indexes, which have no HMACs, and a valid but outdated page.
+ * checksum of each page of one database and of its write-ahead log, and compares it at each read,
+ * also of a part of a page. So it also covers SQLite's indexes, which have no HMACs, and a valid
+ * but outdated page.
  *
  * The checksums are only in memory, so the file's format does not change. A page that this process
  * has not written gets its checksum at the first read. The owner must therefore check all rows
@@ -25,6 +26,11 @@ const char *page_guard_get_vfs(void);
 /* Guards the connection `db`, which has run no statement yet. A read of a damaged or unreadable
  * page then fails with SQLITE_CORRUPT. */
 void page_guard_attach(struct page_guard *guard, sqlite3 *db);
+
+/* Works like sqlite_file_rewrite, for the main file or the write-ahead log of a connection with the
+ * guard's VFS. It checks nothing, because a failed write leaves bytes that no reader will use. It
+ * changes no checksum either, so a page that is damaged here is refused at its next read. */
+int page_guard_rewrite(sqlite3_file *file);
 
 /* Tells the guard that the writer has committed, or that the first check of all rows has passed.
  * Transactions that begin later must see the pages that were written until now. */

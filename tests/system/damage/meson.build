@@ -5,8 +5,8 @@ needs = {
   'full-ext4': teller_program,
 }
 runs = {
-  'damage': { 'in': ['integration'], 'waits': 30 },
-  'full-disks': { 'env': plain_env },
+  'damage': { 'in': ['integration', 'sqlite'], 'waits': 30 },
+  'full-disks': { 'in': ['sqlite'], 'env': plain_env },
   'full-ext4': { 'run': ['full-ext4', 'node', 'nobody'], 'env': plain_env, 'waits': 10 },
   'full-ext4, as root': { 'run': ['full-ext4', 'node', 'root'], 'in': ['integration'], 'env': plain_env, 'waits': 10 },
   'full-ext4, standalone': { 'run': ['full-ext4', 'standalone', 'nobody'], 'in': ['standalone', 'integration'], 'env': plain_env, 'waits': 20 },

@@ -21,9 +21,9 @@ test('base: state_next', executable('test-base-state_next', 'state_next.c', incl
 test('base: crypto_policy', executable('test-base-crypto_policy', 'crypto_policy.c', include_directories: top, dependencies: [base_dep, cunit]),
   suite: ['unit', 'base'], timeout: 300, depends: approved_provider, env: ['APPROVED_PROVIDER=' + approved_provider.full_path()])
 test('base: sqlite_wal', executable('test-base-sqlite_wal', 'sqlite_wal.c', include_directories: top, dependencies: [sqlite_wal_dep, base_dep, cunit]),
-  suite: ['unit', 'base'], timeout: 300)
+  suite: ['unit', 'base', 'sqlite'], timeout: 300)
 test('base: sqlite_index', executable('test-base-sqlite_index', 'sqlite_index.c', include_directories: top, dependencies: [sqlite_wal_dep, base_dep, cunit]),
-  suite: ['unit', 'base'], timeout: 300)
+  suite: ['unit', 'base', 'sqlite'], timeout: 300)
 test('base: command_line', executable('test-base-command_line', 'command_line.c', include_directories: top, dependencies: [command_dep, cunit]),
   suite: ['unit', 'base'], timeout: 300)
 foreach name, parts : { 'craton': [craton, cli_dep], 'cratond': [cratond, cratond_dep], 'craton-kmip': [craton_kmip, kmip_dep] }

@@ -112,7 +112,27 @@ static void log_that_differs_from_the_watermark_of_the_same_commit_is_refused(vo
 	finish();
 }
 
-TESTS("raft: log_rows", SAY(log_whose_rows_were_rewritten_unchanged_opens),
+static void trimmed_entries_leave_no_bytes_in_the_file(void)
+{
+	static const char trimmed[] = "entry 202 of", kept[] = "entry 402 of";
+	char path[600];
+	begin();
+	write_entries(1, 1, 410);
+	wait_written(1);
+	write_snapshot(LOG_SNAPSHOT, 405, 1, 400);
+	wait_written(2);
+	shut();
+
+	snprintf(path, sizeof path, "%s/log.db", live.path);
+	struct bytes_of file = scratch_read(path);
+	CU_ASSERT_PTR_NOT_NULL(memmem(file.data, file.size, kept, strlen(kept)));
+	CU_ASSERT_PTR_NULL(memmem(file.data, file.size, trimmed, strlen(trimmed)));
+	free(file.data);
+	finish();
+}
+
+TESTS("raft: log_rows", SAY(trimmed_entries_leave_no_bytes_in_the_file),
+      SAY(log_whose_rows_were_rewritten_unchanged_opens),
       SAY(log_without_its_first_a_middle_or_its_last_row_is_refused),
       SAY(log_with_a_row_after_its_last_is_refused),
       SAY(log_with_the_rows_of_a_replaced_history_is_refused),

@@ -13,7 +13,7 @@ endforeach
 foreach name : ['log_sqlite', 'log_damage', 'log_rows']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', 'log_fixture.c', dependencies: [raft_dep, cunit],
     link_args: name == 'log_sqlite' ? '-Wl,--wrap=watermark_put' : []),
-    suite: ['unit', 'raft'], timeout: 300)
+    suite: ['unit', 'raft', 'sqlite'], timeout: 300)
 endforeach
 # The driver, in a world where everything happens when the test says so; and each guard beside what the bare engine does.
 driver_support = static_library('raft_test_driver', 'bare.c', 'fake_contact.c', 'fake_world.c', dependencies: [raft_dep, cunit])

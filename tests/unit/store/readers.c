@@ -152,6 +152,12 @@ __attribute__((visibility("default"))) int fdatasync(int fd)
 	return 0; /* the real disk would add a pace of its own */
 }
 
+/* Some builds of SQLite call this one. */
+__attribute__((visibility("default"))) int fsync(int fd)
+{
+	return fdatasync(fd);
+}
+
 static void disk_set(bool is_slow, unsigned commits)
 {
 	pthread_mutex_lock(&disk.lock);

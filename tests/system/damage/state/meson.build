@@ -11,6 +11,6 @@ foreach part, suites : {
   'beyond_repair': ['integration'],
   'older_snapshot': ['upgrade', 'integration'],
 }
-  test('state: ' + part, find_program('run'), args: part, suite: ['system', 'damage'] + suites, env: pooled_env,
+  test('state: ' + part, find_program('run'), args: part, suite: ['system', 'damage', 'sqlite'] + suites, env: pooled_env,
     depends: [prime_pool, craton, cratond, craton_pkcs11, fault_token], timeout: 600)
 endforeach

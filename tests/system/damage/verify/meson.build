@@ -1,3 +1,3 @@
-test('damage: cluster verify', find_program('cluster'), suite: ['system'], timeout: 600,
+test('damage: cluster verify', find_program('cluster'), suite: ['system', 'sqlite'], timeout: 600,
   env: plain_env,
   depends: [prime_pool, fault_token, craton, cratond, craton_pkcs11])
