@@ -183,14 +183,14 @@ static void request_that_is_overtaken_by_another_is_made(void)
 
 /* The ways in which one attempt can reach the cluster. */
 static const struct route {
-	enum identity_kind kind;
 	const char *name;
+	enum identity_kind kind;
 	uint32_t level;
 } routes[] = {
-	{ IDENTITY_CLIENT, "web", BOUND_KEY_LEVEL },
-	{ IDENTITY_CLIENT, "web", BOUND_KEY_LEVEL - 1 },
-	{ IDENTITY_LOCAL_USER, "uid:0", BOUND_KEY_LEVEL },
-	{ IDENTITY_LOCAL_USER, "uid:0", BOUND_KEY_LEVEL - 1 },
+	{ "web", IDENTITY_CLIENT, BOUND_KEY_LEVEL },
+	{ "web", IDENTITY_CLIENT, BOUND_KEY_LEVEL - 1 },
+	{ "uid:0", IDENTITY_LOCAL_USER, BOUND_KEY_LEVEL },
+	{ "uid:0", IDENTITY_LOCAL_USER, BOUND_KEY_LEVEL - 1 },
 };
 
 #define ROUTES (sizeof routes / sizeof *routes)
