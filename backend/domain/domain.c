@@ -20,7 +20,7 @@ struct domain {
 	pthread_mutex_t lock;
 	_Atomic enum domain_level level;
 	_Atomic unsigned number, other_count;
-	_Atomic bool is_trusted;
+	_Atomic bool is_trusted, checks_results;
 
 	/* The handles in `keys` and `pair` are valid only until the token is restarted, that is,
 	 * while token_generation equals the field `generation`. */
@@ -85,6 +85,16 @@ void domain_use_spare_sessions(struct domain *domain, size_t sessions_max)
 {
 	mac_sessions_set_limit(domain->mac_sessions, sessions_max / 4);
 	background_set_limit(domain->background, sessions_max / 2);
+}
+
+void domain_set_checking(struct domain *domain, bool checks_results)
+{
+	domain->checks_results = checks_results;
+}
+
+bool domain_checks_results(const struct domain *domain)
+{
+	return domain->checks_results;
 }
 
 void domain_prepare_macs(struct domain *domain)

@@ -211,6 +211,11 @@ struct token *domain_token(struct domain *domain);
  * initial setting, turns both off, and the call then waits for the running background jobs. */
 void domain_use_spare_sessions(struct domain *domain, size_t sessions_max);
 
+/* Sets whether all results for applications are checked ([token] check_results). Otherwise, and at
+ * first, the checks cover only what is stored, and what could reveal an RSA key. */
+void domain_set_checking(struct domain *domain, bool checks_results);
+bool domain_checks_results(const struct domain *domain);
+
 /* Returns the way in which this token protects its domain keys (the cluster's shared wrapping and
  * HMAC keys): user, adopted or trusted. */
 enum domain_level domain_level(const struct domain *domain);

@@ -75,6 +75,16 @@ static CK_RV confirm_public(const struct module *module, CK_SESSION_HANDLE sessi
 	return rv;
 }
 
+/* Returns true if the token may make results with this public key that only their recipient can
+ * check. A wrongly loaded point would not lie on its curve, so an EC key does not count. */
+static bool encrypts_in_token(const Craton__Object *object)
+{
+	if (object_key_type(object) != CKK_RSA)
+		return object_flag(object, CKA_ENCAPSULATE, false);
+	return object_flag(object, CKA_WRAP, false) ||
+	       (object_flag(object, CKA_ENCRYPT, false) && digest_host_policy());
+}
+
 CK_RV load_public_key_as(const struct module *module, CK_SESSION_HANDLE session,
                          const Craton__Object *object, const struct physical *template_,
                          CK_OBJECT_HANDLE *out)
@@ -91,8 +101,7 @@ CK_RV load_public_key_as(const struct module *module, CK_SESSION_HANDLE session,
 	if (is_refused && set_plain_point(&parts))
 		rv = create_public(module, session, object, *template_, &parts, out);
 
-	bool wraps = object_key_type(object) == CKK_RSA && object_flag(object, CKA_WRAP, false);
-	if (rv == CKR_OK && (object_is_stored(object) || wraps))
+	if (rv == CKR_OK && (object_is_stored(object) || encrypts_in_token(object)))
 		rv = confirm_public(module, session, &parts, *out);
 
 	attribute_list_finish(&parts);

@@ -72,7 +72,7 @@ static CK_RV close_key(struct domain *domain, CK_SESSION_HANDLE session,
 		rv = seal_open(domain, session, before, &physical, key);
 	if (rv == CKR_OK)
 		rv = seal_known_key(domain, session, *key, after);
-	if (rv != CKR_OK || !object_is_stored(after))
+	if (rv != CKR_OK || !seal_is_checked(domain, after))
 		return rv;
 
 	rv = confirm_closed(&(struct sealed_key){ domain, session, after }, before, *key);

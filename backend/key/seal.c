@@ -35,6 +35,11 @@ bool seal_is_lasting(const Craton__Object *object)
 	       object_flag(object, CKA_EXTRACTABLE, false);
 }
 
+bool seal_is_checked(const struct domain *domain, const Craton__Object *object)
+{
+	return object_is_stored(object) || domain_checks_results(domain);
+}
+
 struct plan_token seal_token(struct domain *domain)
 {
 	return (struct plan_token){ token_traits(domain_token(domain)), domain_is_trusted(domain),
@@ -111,11 +116,11 @@ static void mac_input_finish(struct mac_input *input)
 }
 
 CK_RV seal_compute_mac(struct domain *domain, CK_SESSION_HANDLE session,
-                       const Craton__Object *object, uint8_t out[SHA256_SIZE])
+                       const Craton__Object *object, bool must_confirm, uint8_t out[SHA256_SIZE])
 {
 	struct mac_input input;
 	CK_RV rv = mac_input_init(&input, object);
-	if (rv == CKR_OK && seal_is_lasting(object))
+	if (rv == CKR_OK && must_confirm)
 		rv = domain_mac_confirmed_on(domain, session, MAC_PURPOSE, input.parts,
 		                             COUNT(input.parts), out);
 	else if (rv == CKR_OK)
@@ -139,7 +144,8 @@ CK_RV seal_put_mac(const uint8_t mac[SHA256_SIZE], Craton__Object *object)
 CK_RV seal_set_mac(struct domain *domain, CK_SESSION_HANDLE session, Craton__Object *object)
 {
 	uint8_t mac[SHA256_SIZE];
-	CK_RV rv = seal_compute_mac(domain, session, object, mac);
+	bool must_confirm = seal_is_lasting(object) || domain_checks_results(domain);
+	CK_RV rv = seal_compute_mac(domain, session, object, must_confirm, mac);
 	return rv == CKR_OK ? seal_put_mac(mac, object) : rv;
 }
 

@@ -38,6 +38,10 @@ CK_RV seal_find_sealer(struct domain *domain, CK_SESSION_HANDLE session, struct 
  * the key that is wrapped for the recipient must be the one that is stored afterwards. */
 bool seal_is_lasting(const Craton__Object *object);
 
+/* Returns true if a value that is read from this seal, or put into it, must be confirmed. That
+ * holds for a token object, and for any other if the domain checks results. */
+bool seal_is_checked(const struct domain *domain, const Craton__Object *object);
+
 /* Verifies the MAC over the wrapped key and the attributes of `object`, on the caller's `session`.
  * Returns CKR_ENCRYPTED_DATA_INVALID if the object is damaged or belongs to another domain. Returns
  * CKR_FUNCTION_NOT_SUPPORTED if a later release has written its format. */
@@ -92,9 +96,10 @@ CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Crat
  * (domain_mac_confirmed). */
 CK_RV seal_set_mac(struct domain *domain, CK_SESSION_HANDLE session, Craton__Object *object);
 
-/* These are the two halves of seal_set_mac. */
+/* These are the two halves of seal_set_mac. With `must_confirm`, the token computes the MAC twice.
+ */
 CK_RV seal_compute_mac(struct domain *domain, CK_SESSION_HANDLE session,
-                       const Craton__Object *object, uint8_t out[SHA256_SIZE]);
+                       const Craton__Object *object, bool must_confirm, uint8_t out[SHA256_SIZE]);
 CK_RV seal_put_mac(const uint8_t mac[SHA256_SIZE], Craton__Object *object);
 
 /* Returns true for a key whose curve is not among the test keys of trial.h. Some tokens

@@ -50,7 +50,7 @@ static CK_RV read_part(const struct sealed_key *sealed, CK_OBJECT_HANDLE key,
 	return transfer_read_value(module, sealed->session, key, type, out);
 }
 
-/* Unseals the key into `*key`, and reads its attribute `type`. For a stored key, it also checks
+/* Unseals the key into `*key`, and reads its attribute `type`. For a checked seal, it also checks
  * that the token has unsealed the right key, and reads the value twice. The application may keep
  * the value or encrypt data with it, so a wrong result of the token would do lasting harm. */
 static CK_RV read_key(struct domain *domain, CK_SESSION_HANDLE session,
@@ -59,13 +59,13 @@ static CK_RV read_key(struct domain *domain, CK_SESSION_HANDLE session,
 {
 	const struct sealed_key sealed = { domain, session, object };
 	CK_RV rv = unseal_checked(domain, session, object, key);
-	if (rv == CKR_OK && object_is_stored(object))
+	if (rv == CKR_OK && seal_is_checked(domain, object))
 		rv = opening_confirm(&sealed, *key);
 	if (rv != CKR_OK)
 		return rv;
 
 	rv = read_part(&sealed, *key, type, out);
-	if (!object_is_stored(object) || answer_is_transient(rv))
+	if (!seal_is_checked(domain, object) || answer_is_transient(rv))
 		return rv;
 
 	struct secret *again = NULL;

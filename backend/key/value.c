@@ -88,7 +88,7 @@ CK_RV seal_value(struct domain *domain, CK_SESSION_HANDLE session, enum seal_kin
 	CK_RV destroyed = module->p11->C_DestroyObject(session, framed);
 	if (rv == CKR_OK)
 		rv = destroyed;
-	if (rv == CKR_OK && object_is_stored(object))
+	if (rv == CKR_OK && seal_is_checked(domain, object))
 		rv = confirm_value(domain, session, value, object);
 	return rv;
 }
@@ -292,7 +292,7 @@ CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session, const str
 		rv = seal_set_wrapped(domain, session,
 		                      (struct seal_way){ choose_kind(object), SEAL_ENCRYPTED },
 		                      (struct bytes){ encrypted.data, encrypted.size }, object);
-	if (rv == CKR_OK && object_is_stored(object))
+	if (rv == CKR_OK && seal_is_checked(domain, object))
 		rv = confirm_value(domain, session, value, object);
 
 	buf_finish(&encrypted);
@@ -301,13 +301,13 @@ CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session, const str
 
 /* Seals the value as a generic secret, and makes sure that it can be unsealed. Some tokens wrap
  * longer secrets than they unwrap (NSS unwraps at most 256 bytes). seal_value tests that only for a
- * stored object, so a session object's long value is tested here. */
+ * checked seal, so any other long value is tested here. */
 static CK_RV seal_as_secret(struct domain *domain, CK_SESSION_HANDLE session,
                             const struct bytes *value, Craton__Object *object)
 {
 	struct secret *again = NULL;
 	CK_RV rv = seal_value(domain, session, choose_kind(object), value, object);
-	if (rv == CKR_OK && value->size > SURE_SIZE_MAX && !object_is_stored(object))
+	if (rv == CKR_OK && value->size > SURE_SIZE_MAX && !seal_is_checked(domain, object))
 		rv = unseal_bare(domain, session, object->sealed, &again);
 	secret_destroy(again);
 	return rv;
@@ -361,11 +361,11 @@ CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton
 CK_RV unseal_data_confirmed(struct domain *domain, CK_SESSION_HANDLE session,
                             const Craton__Object *object, struct secret **out)
 {
-	/* A stored value is unsealed twice and compared, to detect a wrong result of the token.
+	/* A checked seal is opened twice and compared, to detect a wrong result of the token.
 	 * That is skipped for a value that the node decrypts (SEAL_ENCRYPTED), because the node's
 	 * decryption checks its integrity. */
 	CK_RV rv = unseal_data(domain, session, object->sealed, out);
-	if (object->sealed->format == SEAL_ENCRYPTED || !object_is_stored(object) ||
+	if (object->sealed->format == SEAL_ENCRYPTED || !seal_is_checked(domain, object) ||
 	    answer_is_transient(rv))
 		return rv;
 

@@ -486,10 +486,9 @@ static CK_RV make_once(struct domain *domain, const void *input, enum key_keepin
 	return made_key_end(&making->key, rv);
 }
 
-/* Creates and seals the key. A key that will be stored is created twice, and the two keys are
- * compared to detect a wrong result (repetition.h). With CKM_RSA_PKCS they may differ on a healthy
- * token, because some tokens answer a wrong padding with a random key. They may also differ with a
- * mechanism that the node does not know. */
+/* Creates and seals the key, twice if that detects a wrong result (repetition.h). With CKM_RSA_PKCS
+ * two keys may differ on a healthy token, because some tokens answer a wrong padding with a random
+ * key. They may also differ with a mechanism that the node does not know. */
 static CK_RV make_sealed(struct domain *domain, const struct making *making, Craton__Object *object)
 {
 	CK_MECHANISM_TYPE type = making->mechanism->mechanism;

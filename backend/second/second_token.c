@@ -257,7 +257,7 @@ static struct second_token *start_token(const struct second_token_config *config
 	if (!token)
 		return NULL;
 
-	token->source.ops = &second_source_ops;
+	token->source = (struct key_source){ &second_source_ops, &token->pool.progress };
 	token->is_for_command = is_for_command;
 	token->recovery.first_step = RECOVERY_NEW_PROCESS;
 	channel_pool_init(&token->pool, config->answer_limit_ms);

@@ -61,7 +61,7 @@ static CK_RV sign_and_verify(struct self_test *self, const Craton__Object *objec
 	             &signature);
 	result.output = bytes_of_buf(&signature);
 	if (rv == CKR_OK)
-		rv = result_check(token, &result, true);
+		rv = result_check(token, &result);
 
 	buf_finish(&signature);
 	key_cache_return(keys.cache, key);

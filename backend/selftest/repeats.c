@@ -1,4 +1,5 @@
 #include "backend/selftest/repeats.h"
+#include "backend/key/check/generator.h"
 #include "backend/key/physical.h"
 #include "backend/key/use/operate.h"
 #include "backend/token/answer.h"
@@ -8,7 +9,6 @@
 
 #define FINGERPRINT_SIZE sizeof(uint64_t)
 #define SHORT_DRAW_SIZE_MAX 64
-#define SECRET_SIZE_MIN 16
 #define PUBLIC_SIZE_MIN 32
 
 static bool is_constant(const uint8_t bytes[FINGERPRINT_SIZE])
@@ -66,14 +66,13 @@ CK_RV repeats_draw_random(struct repeats *repeats, struct token *token, uint8_t 
 	return size ? draw_short(repeats, token, out, size) : CKR_OK;
 }
 
-static struct bytes find_public_value(const Craton__Object *key)
+CK_RV repeats_confirm_random(struct repeats *repeats, struct token *token, size_t size)
 {
-	struct attribute_list list = object_list(key);
-	if (object_get(key, CKA_EC_POINT))
-		return attribute_list_bytes(&list, CKA_EC_POINT);
-	if (object_get(key, CKA_PARAMETER_SET))
-		return attribute_list_bytes(&list, CKA_VALUE);
-	return attribute_list_bytes(&list, CKA_MODULUS);
+	uint8_t control[SHORT_DRAW_SIZE_MAX + 1];
+	CK_RV rv = repeats_draw_random(repeats, token, control,
+	                               size < sizeof control ? size : sizeof control);
+	secret_wipe(control, sizeof control);
+	return rv;
 }
 
 /* Returns CKR_WRONG_RESULT if the token has generated `key` before, which is found by remembering a
@@ -83,16 +82,13 @@ static struct bytes find_public_value(const Craton__Object *key)
 CK_RV repeats_check_key(struct repeats *repeats, const CK_MECHANISM *mechanism,
                         const Craton__Object *key)
 {
-	if (mechanism->ulParameterLen)
+	if (generator_may_repeat(mechanism, key))
 		return CKR_OK;
 
-	if (key->sealed && key->sealed->wrapped.len >= FINGERPRINT_SIZE) {
-		if (object_number(key, CKA_VALUE_LEN, SECRET_SIZE_MIN) < SECRET_SIZE_MIN)
-			return CKR_OK;
+	if (key->sealed && key->sealed->wrapped.len >= FINGERPRINT_SIZE)
 		return add_fingerprint(repeats, key->sealed->wrapped.data);
-	}
 
-	struct bytes value = find_public_value(key);
+	struct bytes value = generator_find_public_value(key);
 	if (value.size < PUBLIC_SIZE_MIN)
 		return CKR_OK;
 	return add_fingerprint(repeats,

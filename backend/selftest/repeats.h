@@ -15,6 +15,10 @@ struct repeats {
  * or the token has given them before, and otherwise the token's code. */
 CK_RV repeats_draw_random(struct repeats *repeats, struct token *token, uint8_t *out, size_t size);
 
+/* Draws once more after a draw of `size` bytes, and fails as repeats_draw_random does. That finds a
+ * generator that has just got stuck, whose first output looks like any other. */
+CK_RV repeats_confirm_random(struct repeats *repeats, struct token *token, size_t size);
+
 /* Returns CKR_WRONG_RESULT if the token has generated `key` before. `key` is the sealed secret key
  * or the public key that `mechanism` has just made. A key that a sound token may repeat, because it
  * is short or depends on the caller's parameters, always passes. */

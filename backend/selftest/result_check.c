@@ -1,5 +1,6 @@
 #include "backend/selftest/result_check.h"
 #include "backend/key/format/key_info.h"
+#include "backend/key/make/learn.h"
 #include "backend/key/physical.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/use/operate_private.h"
@@ -12,6 +13,8 @@
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/obj_mac.h>
+#include <stdatomic.h>
 
 /* The return value of a check in this file that cannot tell whether the token's result is right. */
 #define UNCHECKED CKR_FUNCTION_NOT_SUPPORTED
@@ -31,18 +34,21 @@ static CK_RV translate_verdict(enum signature_verdict verdict)
 	return verdict == SIGNATURE_WRONG ? CKR_WRONG_RESULT : UNCHECKED;
 }
 
-/* Translates `rv` into the result of the check. `rv` is the token's code from verifying its own
- * signature or decrypting its own ciphertext. If the token has rejected the signature or
- * ciphertext, it had computed that wrongly. */
+bool result_check_is_rejection(CK_RV rv)
+{
+	return rv == CKR_SIGNATURE_INVALID || rv == CKR_SIGNATURE_LEN_RANGE ||
+	       rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_ENCRYPTED_DATA_LEN_RANGE ||
+	       rv == CKR_WRAPPED_KEY_INVALID || rv == CKR_WRAPPED_KEY_LEN_RANGE ||
+	       rv == CKR_AEAD_DECRYPT_FAILED || answer_classify(rv) == ANSWER_AMBIGUOUS;
+}
+
+/* Translates `rv`, the token's code from verifying its own signature, into the result of the check.
+ */
 static CK_RV translate_code(CK_RV rv)
 {
 	if (rv == CKR_OK || answer_is_transient(rv))
 		return rv;
-
-	bool is_rejected = rv == CKR_SIGNATURE_INVALID || rv == CKR_SIGNATURE_LEN_RANGE ||
-	                   rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_ENCRYPTED_DATA_LEN_RANGE ||
-	                   rv == CKR_AEAD_DECRYPT_FAILED || answer_classify(rv) == ANSWER_AMBIGUOUS;
-	return is_rejected ? CKR_WRONG_RESULT : UNCHECKED;
+	return result_check_is_rejection(rv) ? CKR_WRONG_RESULT : UNCHECKED;
 }
 
 /* ---- Computing again */
@@ -66,6 +72,11 @@ static CK_RV check_by_repeating(struct token *token, const struct token_result *
 
 	buf_finish(&again);
 	return rv;
+}
+
+CK_RV result_check_again(struct token *token, const struct token_result *result)
+{
+	return answer_ignore_refusal(check_by_repeating(token, result));
 }
 
 /* Checks the result of a mechanism that may be randomised, by repeating the call. A different
@@ -188,19 +199,12 @@ const EVP_MD *result_check_find_hash(CK_MECHANISM_TYPE type)
 
 static CK_RV check_rsa_in_software(const struct token_result *result)
 {
-	const struct mechanism_facts *facts = mechanism_facts(result->mechanism->mechanism);
 	struct attribute_list key = object_list(result->key->object);
-	struct bytes input = result->input;
-	uint8_t digest[EVP_MAX_MD_SIZE];
-
-	if (result->digest.size) {
-		input = result->digest;
-	} else if (facts && facts->hash) {
-		const EVP_MD *hash = result_check_find_hash(facts->type);
-		if (!hash || EVP_Digest(input.data, input.size, digest, NULL, hash, NULL) != 1)
-			return UNCHECKED;
-		input = (struct bytes){ digest, (size_t)EVP_MD_get_size(hash) };
-	}
+	struct bytes input = result->digest;
+	uint8_t space[SIGNATURE_DIGEST_SIZE_MAX];
+	if (!input.size &&
+	    !signature_hash_data(result->mechanism->mechanism, result->input, space, &input))
+		return UNCHECKED;
 
 	return translate_verdict(
 		rsa_block_check(rsa_numbers_of(&key), result->mechanism, input, result->output));
@@ -233,106 +237,96 @@ static CK_RV check_rsa(struct token *token, const struct token_result *result)
 
 /* ---- Other keys */
 
+/* Keeps `decoded` as the public key of `key`, unless another thread was faster. */
+static EVP_PKEY *keep_public_key(struct loaded_key *key, EVP_PKEY *decoded)
+{
+	EVP_PKEY *kept = NULL;
+	if (!decoded) {
+		ERR_clear_error();
+		return NULL;
+	}
+	if (atomic_compare_exchange_strong(&key->public_key, &kept, decoded))
+		return decoded;
+
+	EVP_PKEY_free(decoded);
+	return kept;
+}
+
+EVP_PKEY *result_check_get_public_key(struct loaded_key *key)
+{
+	EVP_PKEY *kept = key->public_key;
+	if (kept)
+		return kept;
+
+	struct attribute_list attributes = object_list(key->object);
+	return keep_public_key(key, key_info_decode(&attributes));
+}
+
+static bool needs_pin(const struct loaded_key *key)
+{
+	return object_flag(key->object, CKA_ALWAYS_AUTHENTICATE, false);
+}
+
+/* Returns true for an EC key that has no CKA_PUBLIC_KEY_INFO, because the application wanted none
+ * or an early release stored none, but whose public key can be computed from two signatures. */
+static bool may_recover_public_key(const struct loaded_key *key)
+{
+	struct attribute_list attributes = object_list(key->object);
+	int curve = openssl_key_find_curve(attribute_list_bytes(&attributes, CKA_EC_PARAMS));
+	return object_key_type(key->object) == CKK_EC && curve != NID_undef && curve != NID_sm2 &&
+	       !attribute_list_bytes(&attributes, CKA_PUBLIC_KEY_INFO).size && !key->resident &&
+	       !needs_pin(key);
+}
+
+static CK_RV recover_public_key(struct token *token, struct loaded_key *key)
+{
+	CK_SESSION_HANDLE session;
+	CK_RV rv = token_borrow_for(token, &(struct token_need){ .generation = key->generation },
+	                            &session);
+	if (rv != CKR_OK)
+		return rv;
+
+	struct attribute_list found = { 0 };
+	rv = public_point_recover_loaded(token_functions(token), session, key->handle, &found);
+	token_return(token, session, rv);
+
+	keep_public_key(key, key_info_decode(&found));
+	attribute_list_finish(&found);
+	return answer_ignore_refusal(rv);
+}
+
 static CK_RV check_signature(struct token *token, const struct token_result *result)
 {
-	CK_KEY_TYPE type = object_key_type(result->key->object);
-	if (type != CKK_EC && type != CKK_EC_EDWARDS)
+	struct loaded_key *key = result->key;
+	const struct mechanism_facts *facts = mechanism_facts(result->mechanism->mechanism);
+	if (facts && facts->result == RESULT_PARAMETER_SET)
 		return verify_in_token(token, result);
 
-	struct attribute_list key = object_list(result->key->object);
-	struct bytes info = attribute_list_bytes(&key, CKA_PUBLIC_KEY_INFO);
-	EVP_PKEY *public_key = openssl_key_from_info(info, true);
-	enum signature_verdict verdict = SIGNATURE_UNCHECKED;
-	if (public_key)
-		verdict = signature_check(public_key, result->mechanism, result->input,
-		                          result->output);
-	EVP_PKEY_free(public_key);
-
-	CK_RV rv = translate_verdict(verdict);
-	if (rv == UNCHECKED && result->mechanism->mechanism == CKM_EDDSA)
-		return check_by_repeating(token, result);
-	return rv;
-}
-
-static CK_RV verify_mac(struct token *token, const struct token_result *result)
-{
-	if (!object_flag(result->key->object, CKA_VERIFY, false))
-		return UNCHECKED;
-
-	/* Do not let the token verify a MAC of the wrong length, because that crashes some modules.
-	 */
-	const struct mechanism_facts *facts = mechanism_facts(result->mechanism->mechanism);
-	if (facts && facts->result == RESULT_FIXED && facts->result_size != result->output.size)
-		return UNCHECKED;
-
-	struct buf nothing;
-	buf_init(&nothing, OUTPUT_MARGIN);
-	CK_RV rv = operate(token, CRATON__CRYPT_KIND__VERIFY, result->mechanism, result->key,
-	                   result->input.data, result->input.size, result->output.data,
-	                   result->output.size, &nothing);
-	buf_finish(&nothing);
-	return translate_code(rv);
-}
-
-/* Lets the token decrypt its own ciphertext, and compares the plaintext with the input. An empty
- * input is not checked, because some tokens cannot decrypt to an empty plaintext. Extra bytes at
- * the end are ignored, because some tokens leave the padding there. */
-static CK_RV decrypt_ciphertext(struct token *token, const struct token_result *result)
-{
-	struct bytes input = result->input;
-	if (!input.size || !object_flag(result->key->object, CKA_DECRYPT, false))
-		return UNCHECKED;
-
-	struct buf plain;
-	buf_init(&plain, result->output.size + OUTPUT_MARGIN);
-	CK_RV rv = operate(token, CRATON__CRYPT_KIND__DECRYPT, result->mechanism, result->key,
-	                   result->output.data, result->output.size, NULL, 0, &plain);
-	if (rv == CKR_OK && (plain.size < input.size ||
-	                     !secret_equal(plain.data, input.size, input.data, input.size)))
-		rv = CKR_WRONG_RESULT;
-
-	buf_finish(&plain);
-	return translate_code(rv);
-}
-
-static CK_RV check_secret_key(struct token *token, const struct token_result *result)
-{
-	CK_RV rv;
-	if (result->kind == CRATON__CRYPT_KIND__SIGN)
-		rv = verify_mac(token, result);
-	else
-		rv = decrypt_ciphertext(token, result);
-
-	/* If the token could not verify or decrypt the result, compute it again. That is not done
-	 * for an unknown mechanism, nor if the token has chosen the IV, because a further call
-	 * would overwrite that IV. */
-	struct bytes iv;
-	if (rv != UNCHECKED || mechanism_new_iv(result->mechanism, &iv) ||
-	    !mechanism_facts(result->mechanism->mechanism))
+	CK_RV rv = CKR_OK;
+	if (!result_check_get_public_key(key) && may_recover_public_key(key))
+		rv = recover_public_key(token, key);
+	if (rv != CKR_OK)
 		return rv;
-	return answer_ignore_refusal(check_by_repeating(token, result));
+
+	rv = UNCHECKED;
+	if (key->public_key)
+		rv = translate_verdict(signature_check_kept(key->public_key, &key->verification,
+		                                            result->mechanism, result->input,
+		                                            result->output));
+	if (rv != UNCHECKED)
+		return rv;
+
+	if (result->mechanism->mechanism == CKM_EDDSA && !needs_pin(key))
+		return result_check_again(token, result);
+	return verify_in_token(token, result);
 }
 
-static CK_RV check_any(struct token *token, const struct token_result *result, bool checks_all)
+CK_RV result_check(struct token *token, const struct token_result *result)
 {
-	const Craton__Object *key = result->key->object;
-	bool signs = result->kind == CRATON__CRYPT_KIND__SIGN;
-	bool decrypts_raw = result->kind == CRATON__CRYPT_KIND__DECRYPT &&
-	                    result->mechanism->mechanism == CKM_RSA_X_509;
-	if (object_key_type(key) == CKK_RSA &&
-	    (signs || decrypts_raw || result->kind == CRATON__CRYPT_KIND__SIGN_RECOVER))
-		return check_rsa(token, result);
-
-	if (!checks_all || result->lacks_input)
-		return UNCHECKED;
-	if (object_class(key) == CKO_SECRET_KEY &&
-	    (signs || result->kind == CRATON__CRYPT_KIND__ENCRYPT))
-		return check_secret_key(token, result);
-	return signs ? check_signature(token, result) : UNCHECKED;
-}
-
-CK_RV result_check(struct token *token, const struct token_result *result, bool checks_all)
-{
-	CK_RV rv = check_any(token, result, checks_all);
+	CK_RV rv = UNCHECKED;
+	if (object_key_type(result->key->object) == CKK_RSA)
+		rv = check_rsa(token, result);
+	else if (!result->lacks_input)
+		rv = check_signature(token, result);
 	return rv == UNCHECKED ? CKR_OK : rv;
 }

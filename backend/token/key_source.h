@@ -9,6 +9,7 @@
  * or CKR_TOKEN_NOT_PRESENT while the token is out of service. Any thread may call the functions,
  * but not while it holds a session of the token. */
 #pragma once
+#include "backend/queue/progress.h"
 #include "backend/token/offered.h"
 #include "common/base/buf.h"
 #include "common/cryptoki/attribute/attributes.h"
@@ -112,6 +113,9 @@ struct key_source_ops {
 /* An implementation begins with this structure. */
 struct key_source {
 	const struct key_source_ops *ops;
+
+	/* The queue in which its calls wait, or NULL for that of the node's own token. */
+	const struct queue_progress *queue;
 };
 
 /* ---- The steps of a key source on one session, for its implementations. They return the token's

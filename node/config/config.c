@@ -263,9 +263,9 @@ const struct config_key node_config_keys[] = {
 	  .key = "check_results",
 	  .type = CONFIG_BOOL,
 	  .offset = FIELD(checks_results),
-	  .preset = "no",
-	  .hint = "whether to check signatures, MACs and ciphertexts besides those of RSA, for "
-	          "example yes" },
+	  .preset = "yes",
+	  .hint = "whether to check each result of the token, which uses a secret key twice, for "
+	          "example no" },
 	{ .section = "token",
 	  .key = "pin_check",
 	  .type = CONFIG_MS,

@@ -97,18 +97,11 @@ static CK_RV take(struct context *context, CK_MECHANISM **mechanism, struct load
 	return rv == CKR_OK ? key_may(context, *key, crypt) : rv;
 }
 
-/* Performs a single-part operation in the token. To save time, it may use a session on which
- * C_SignInit was called in advance. A retry after a failure does not, because the token may have
- * lost those sessions too. Neither does a key in the node's second token. */
 static CK_RV operate_whole(struct context *context, const struct key_call *call,
                            CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
 {
-	Craton__CryptKind kind = context->request->crypt->kind;
-	if (context->failure.repeats || key->is_in_second_token)
-		return operate(context->node->token, kind, mechanism, key, call->data.data,
-		               call->data.size, call->signature.data, call->signature.size, out);
-	return preinit_operate(context->node->preinit, &context->client->last_signature, kind,
-	                       mechanism, key, &call->data, &call->signature, out);
+	return result_compute(context, &(struct token_operation){ call, mechanism, key, NULL },
+	                      out);
 }
 
 /* Decrypts in a single part. If the mechanism has padding and the token also offers it without, the
@@ -219,7 +212,11 @@ static CK_RV check_result(struct context *context, const struct key_call *call,
 	CK_RV rv = key->resident ? resident_check_result(context, &result, &is_verified) : CKR_OK;
 	if (rv != CKR_OK || is_verified)
 		return rv;
-	return result_admit(context, call, key, &result);
+	if (result_choose_check(context, call) != CHECK_PUBLICLY)
+		return CKR_OK;
+
+	rv = result_check(context->node->token, &result);
+	return result_judge(context, call, &(struct call_keys){ &key, 1, mechanism }, rv);
 }
 
 static CK_RV run_in_token(struct context *context, const struct key_call *call,
@@ -232,13 +229,11 @@ static CK_RV run_in_token(struct context *context, const struct key_call *call,
 
 	rv = perform_whole(context, call, mechanism, key, out);
 	if (rv != CKR_OK) {
-		rv = key_call_judge(context, call, &(struct call_keys){ &key, 1, mechanism }, rv);
+		rv = result_judge(context, call, &(struct call_keys){ &key, 1, mechanism }, rv);
 		return routing_pass_on(context, &route, rv);
 	}
 
-	if (key->resident || result_may_need_check(context, call))
-		return check_result(context, call, mechanism, key, out);
-	return CKR_OK;
+	return check_result(context, call, mechanism, key, out);
 }
 
 static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded_key *key)
@@ -430,8 +425,10 @@ CK_RV answer_random(struct context *context)
 	body->data = (ProtobufCBinaryData){ size, bytes };
 
 	count_one(&context->node->counters, COUNTER_RANDOM);
-	rv = repeats_draw_random(health_get_repeats(context->node->health), context->node->token,
-	                         bytes, size);
+	struct repeats *repeats = health_get_repeats(context->node->health);
+	rv = repeats_draw_random(repeats, context->node->token, bytes, size);
+	if (rv == CKR_OK && domain_checks_results(context->node->domain))
+		rv = repeats_confirm_random(repeats, context->node->token, size);
 	if (rv == CKR_OK)
 		return CKR_OK;
 

@@ -1,7 +1,9 @@
 #include "node/crypt/multipart.h"
+#include "backend/selftest/reversal.h"
 #include "backend/token/answer.h"
 #include "node/crypt/crypt.h"
 #include "node/crypt/key_call.h"
+#include "node/crypt/lockstep.h"
 #include "node/crypt/resident_use.h"
 #include "node/crypt/result.h"
 #include "node/crypt/routing.h"
@@ -28,6 +30,7 @@ enum multipart_state {
 
 struct multipart {
 	struct parts parts;
+	struct lockstep lockstep;
 	struct loaded_key *key;
 	CK_MECHANISM *mechanism;
 	Craton__Mechanism *wire; /* a copy of the mechanism in the first request */
@@ -99,6 +102,7 @@ const CK_MECHANISM *multipart_mechanism(const struct multipart *multipart)
  * the session, which ends the operation in the token. */
 static void release(struct multiparts *multiparts, struct multipart *multipart, CK_RV rv)
 {
+	lockstep_end(&multipart->lockstep, false);
 	parts_end(&multipart->parts, rv);
 	key_cache_return(multiparts->key_cache, multipart->key);
 	multipart->key = NULL;
@@ -180,8 +184,10 @@ static bool take_place(struct multiparts *multiparts, const char *client)
 		LIST_REMOVE(silent, link);
 		silent->state = MULTIPART_ENDED;
 		ended.parts = silent->parts;
+		ended.lockstep = silent->lockstep;
 		ended.key = silent->key;
 		silent->parts = (struct parts){ .token = NULL };
+		silent->lockstep = (struct lockstep){ .mechanism = NULL };
 		silent->key = NULL;
 	} else if (has_room) {
 		multiparts->count++;
@@ -200,6 +206,46 @@ static void leave_place(struct multiparts *multiparts)
 	pthread_mutex_lock(&multiparts->lock);
 	multiparts->count--;
 	pthread_mutex_unlock(&multiparts->lock);
+}
+
+/* Returns a waiting operation whose check holds a session, or NULL. It prefers one of `client`,
+ * whose quota that session fills, and then one that can still be checked from its copy of the
+ * input. */
+static struct multipart *find_checked_locked(struct multiparts *multiparts, const char *client)
+{
+	struct multipart *best = NULL;
+	int best_rank = -1;
+
+	for (struct multipart *m = LIST_FIRST(&multiparts->list); m; m = LIST_NEXT(m, link)) {
+		if (m->state != MULTIPART_SILENT || !lockstep_is_open(&m->lockstep) ||
+		    m->parts.is_kept)
+			continue;
+
+		int rank = 2 * (strcmp(m->client, client) == 0) + parts_can_rewind(&m->parts);
+		if (rank > best_rank) {
+			best = m;
+			best_rank = rank;
+		}
+	}
+	return best;
+}
+
+/* Frees a session for a new operation, by ending the second operation of a waiting one. So the
+ * checks take no place from applications. Returns false if there is none. */
+static bool take_session_from_check(struct multiparts *multiparts, const char *client)
+{
+	struct lockstep taken = { .mechanism = NULL };
+
+	pthread_mutex_lock(&multiparts->lock);
+	struct multipart *checked = find_checked_locked(multiparts, client);
+	if (checked) {
+		taken = checked->lockstep;
+		checked->lockstep = (struct lockstep){ .mechanism = NULL };
+	}
+	pthread_mutex_unlock(&multiparts->lock);
+
+	lockstep_end(&taken, false);
+	return checked != NULL;
 }
 
 /* ---- One operation */
@@ -243,8 +289,8 @@ static struct key_call describe_call(const struct multipart *multipart, Craton__
 static CK_RV judge_call(struct context *context, struct multipart *multipart,
                         const struct key_call *call, CK_RV rv)
 {
-	return key_call_judge(context, call,
-	                      &(struct call_keys){ &multipart->key, 1, multipart->mechanism }, rv);
+	return result_judge(context, call,
+	                    &(struct call_keys){ &multipart->key, 1, multipart->mechanism }, rv);
 }
 
 static bool has_own_iv(const struct multipart *multipart)
@@ -298,8 +344,10 @@ static CK_RV open_parts(struct context *context, struct multipart *multipart)
 	if (!take_place(multiparts, multipart->client))
 		return refuse_as_busy(context);
 
-	rv = parts_begin(&multipart->parts, context->node->token, kind, multipart->mechanism,
-	                 multipart->key);
+	do
+		rv = parts_begin(&multipart->parts, context->node->token, kind,
+		                 multipart->mechanism, multipart->key);
+	while (rv == CKR_SESSION_COUNT && take_session_from_check(multiparts, multipart->client));
 	if (rv != CKR_OK) {
 		leave_place(multiparts);
 		return rv == CKR_SESSION_COUNT ? refuse_as_busy(context)
@@ -379,18 +427,23 @@ static CK_RV check_key(struct context *context, const struct multipart *multipar
 
 /* Passes the request's data to the token, and finishes the operation if the stage is LAST. The
  * output replaces the contents of `out`. */
-static CK_RV feed_token(struct multipart *multipart, const Craton__Crypt *crypt, struct buf *out)
+static CK_RV feed_token(struct context *context, struct multipart *multipart,
+                        const struct key_call *call, struct buf *out)
 {
-	buf_reset(out);
-	CK_RV rv = parts_update(&multipart->parts,
-	                        &(struct bytes){ crypt->data.data, crypt->data.len }, out);
-	if (rv == CKR_OK && crypt->stage == CRATON__CRYPT_STAGE__LAST)
-		rv = parts_final(&multipart->parts,
-		                 &(struct bytes){ crypt->signature.data, crypt->signature.len },
-		                 out);
+	const Craton__Crypt *crypt = context->request->crypt;
+	const struct operation_part part = {
+		.data = bytes_of_field(crypt->data),
+		.signature = call->signature,
+		.is_last = !call->is_unfinished,
+	};
 
-	multipart->rv = rv;
-	return rv;
+	if (result_choose_check(context, call) == CHECK_TWICE)
+		multipart->rv = lockstep_feed(&multipart->lockstep,
+		                              key_cache_background(context->node->key_cache), call,
+		                              &multipart->parts, &part, out);
+	else
+		multipart->rv = lockstep_feed_one(&multipart->parts, &part, out);
+	return multipart->rv;
 }
 
 /* Returns true if the operation can be started again from its saved input. That is impossible if
@@ -415,11 +468,11 @@ static bool may_work_whole(const struct context *context, const struct multipart
 /* Retries the request's part after switching the operation to buffer its input for a single-part
  * token call. If the data is too large for that, it returns `first_rv`. That is the code of the
  * failed multi-part call, which is more useful to the application. */
-static CK_RV feed_whole(struct multipart *multipart, const Craton__Crypt *crypt, CK_RV first_rv,
-                        struct buf *out)
+static CK_RV feed_whole(struct context *context, struct multipart *multipart,
+                        const struct key_call *call, CK_RV first_rv, struct buf *out)
 {
 	parts_keep_whole(&multipart->parts, has_own_iv(multipart));
-	CK_RV rv = feed_token(multipart, crypt, out);
+	CK_RV rv = feed_token(context, multipart, call, out);
 	return rv == CKR_DATA_LEN_RANGE || rv == CKR_ENCRYPTED_DATA_LEN_RANGE ||
 	                       answer_classify(rv) == ANSWER_MEMORY
 	               ? first_rv
@@ -441,6 +494,20 @@ static CK_RV prepare_part(struct context *context, struct multipart *multipart)
 	                    : context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,
 	                                   "the node's token has lost the operation: %s",
 	                                   answer_describe(rv).text);
+}
+
+/* Checks the result of an operation that has run without a second one beside it. */
+static CK_RV check_afterwards(struct context *context, const struct key_call *call,
+                              const struct token_result *result)
+{
+	if (result_choose_check(context, call) == CHECK_PUBLICLY)
+		return result_check(context->node->token, result);
+	if (result->lacks_input)
+		return CKR_OK;
+	if (result_has_own_iv(call, result->mechanism))
+		return reversal_check_ciphertext(context->node->domain, result->mechanism,
+		                                 result->key, result->input, result->output);
+	return result_check_again(context->node->token, result);
 }
 
 /* Checks the whole output of a finished operation. It consists of `given_size` bytes that earlier
@@ -475,8 +542,9 @@ static CK_RV check_output(struct context *context, struct multipart *multipart,
 
 	parts_release_session(parts);
 	context->failure.is_last_try = true;
-	CK_RV rv = output.failed ? CKR_HOST_MEMORY
-	                         : result_admit(context, call, multipart->key, &result);
+	CK_RV rv = CKR_HOST_MEMORY;
+	if (!output.failed)
+		rv = judge_call(context, multipart, call, check_afterwards(context, call, &result));
 
 	buf_finish(&output);
 	return rv;
@@ -500,10 +568,10 @@ static CK_RV take_part(struct context *context, struct multipart *multipart, str
 		parts_keep_whole(&multipart->parts, false);
 
 	size_t given_size = multipart->parts.output_size;
-	rv = feed_token(multipart, crypt, out);
+	rv = feed_token(context, multipart, &call, out);
 	if (rv != CKR_OK && may_work_whole(context, multipart, &call, rv)) {
 		context->failure.is_explained = true;
-		rv = feed_whole(multipart, crypt, rv, out);
+		rv = feed_whole(context, multipart, &call, rv, out);
 	}
 	if (rv != CKR_OK) {
 		context->failure.is_last_try = context->failure.is_bound &&
@@ -517,7 +585,13 @@ static CK_RV take_part(struct context *context, struct multipart *multipart, str
 	if (multipart->hash &&
 	    EVP_DigestUpdate(multipart->hash, crypt->data.data, crypt->data.len) != 1)
 		return CKR_HOST_MEMORY;
-	if (!multipart->is_done || !result_may_need_check(context, &call))
+	if (!multipart->is_done)
+		return CKR_OK;
+
+	bool is_confirmed = lockstep_is_open(&multipart->lockstep);
+	lockstep_end(&multipart->lockstep, true);
+	enum check_method method = result_choose_check(context, &call);
+	if (is_confirmed || (method != CHECK_PUBLICLY && method != CHECK_TWICE))
 		return CKR_OK;
 	return check_output(context, multipart, &call, out, given_size);
 }

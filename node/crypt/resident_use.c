@@ -239,14 +239,14 @@ CK_RV resident_admit(struct context *context, const struct loaded_key *key)
 CK_RV resident_check_result(struct context *context, const struct token_result *result,
                             bool *is_verified)
 {
-	const struct loaded_key *key = result->key;
+	struct loaded_key *key = result->key;
 	*is_verified = false;
 	if (!is_result_checked(context->request, key))
 		return CKR_OK;
 
 	EVP_PKEY *public_key = source_key_get_public_key(key->resident);
-	enum signature_verdict verdict = signature_check(public_key, result->mechanism,
-	                                                 result->input, result->output);
+	enum signature_verdict verdict = signature_check_kept(
+		public_key, &key->verification, result->mechanism, result->input, result->output);
 	if (verdict == SIGNATURE_UNCHECKED)
 		return confirm_key(context, key);
 

@@ -3,6 +3,7 @@
 #include "backend/key/seal.h"
 #include "node/crypt/crypt.h"
 #include "node/crypt/key_call.h"
+#include "node/crypt/result.h"
 #include "node/crypt/routing.h"
 #include "node/proof/proof.h"
 #include "node/object/creation.h"
@@ -73,10 +74,11 @@ static CK_RV wrap(struct context *context, struct loaded_key *const keys[2])
 	rv = key_call_admit(context, &call);
 	if (rv == CKR_OK)
 		rv = routing_check(context, &call, mechanism, NULL);
-	if (rv == CKR_OK)
-		rv = key_call_judge(
-			context, &call, &(struct call_keys){ keys, 2, mechanism },
-			wrap_key(context->node->domain, mechanism, keys[0], keys[1], &out));
+	if (rv == CKR_OK) {
+		const struct token_operation operation = { &call, mechanism, keys[0], keys[1] };
+		rv = result_compute(context, &operation, &out);
+		rv = result_judge(context, &call, &(struct call_keys){ keys, 2, mechanism }, rv);
+	}
 
 	if (rv == CKR_OK)
 		rv = cipher_body(context, mechanism, &out);

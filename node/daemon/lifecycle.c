@@ -123,6 +123,7 @@ static enum err load_token(struct node *node, bool is_fresh, struct complaint *c
 	if (!(node->domain = domain_new(node->token)))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	domain_use_spare_sessions(node->domain, (size_t)node->config->sessions);
+	domain_set_checking(node->domain, node->config->checks_results);
 
 	if (!(node->key_cache = key_cache_create(node->domain, (size_t)node->config->keys)) ||
 	    !(node->housekeeping = routine_create("housekeeping", clean_key_cache,

@@ -12,14 +12,8 @@ bool deferred_check_is_allowed(const struct context *context, const Craton__Obje
 	       !proofs_are_tokens_unlike(context->node);
 }
 
-CK_RV deferred_check_read(struct context *context, const Craton__Object *object, struct buf *out)
-{
-	uint8_t *value = buf_extend(out, CHECK_VALUE_SIZE);
-	return value ? check_value_compute(context->node->domain, object, value) : CKR_HOST_MEMORY;
-}
-
-/* Computes the check value twice and compares the results. The value becomes an attribute that may
- * be stored, so a miscalculation of the token would be permanent. */
+/* Computes the check value twice and compares the results. The value may become a stored
+ * attribute, so a miscalculation of the token would be permanent. */
 static CK_RV compute_twice(struct domain *domain, const Craton__Object *object,
                            uint8_t out[CHECK_VALUE_SIZE])
 {
@@ -30,6 +24,17 @@ static CK_RV compute_twice(struct domain *domain, const Craton__Object *object,
 	if (rv == CKR_OK && memcmp(out, again, sizeof again) != 0)
 		return CKR_WRONG_RESULT;
 	return rv;
+}
+
+CK_RV deferred_check_read(struct context *context, const Craton__Object *object, struct buf *out)
+{
+	struct domain *domain = context->node->domain;
+	uint8_t *value = buf_extend(out, CHECK_VALUE_SIZE);
+	if (!value)
+		return CKR_HOST_MEMORY;
+	if (domain_checks_results(domain))
+		return compute_twice(domain, object, value);
+	return check_value_compute(domain, object, value);
 }
 
 static CK_RV copy_with_check_value(struct context *context, const Craton__Object *object,

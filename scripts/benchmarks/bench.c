@@ -22,12 +22,14 @@
 static const char help[] =
 	"usage: bench latency WHAT [SECONDS] | cpu WHAT THREADS SECONDS | floor [SECONDS [FOLDER]] "
 	"| WHAT [THREADS [SECONDS [OBJECTS]]] | fill OBJECTS | list\n"
-	"       bench keys PAIRS | try-keys COUNT PAIRS | stalls WHAT | repeat WHAT...\n"
+	"       bench keys PAIRS | try-keys COUNT PAIRS | stalls WHAT | repeat WHAT... | "
+	"verification [SECONDS]\n"
 	"  latency  one thread: p50_us, p99_us\n"
 	"  cpu      cpu_us: processor time of this process a call, in microseconds, without that "
 	"of the daemons; system_us: the kernel's part of it\n"
 	"  floor    round trip of two processes over a Unix socket and over TCP, fdatasync in "
 	"FOLDER, in microseconds\n"
+	"  verification  OpenSSL's own time to verify a P-256 signature: p50_us\n"
 	"  fill     makes the data objects among which `find` looks\n"
 	"  keys     makes the RSA pairs of which craton-objects makes copies; try-keys signs and "
 	"decrypts with COUNT of PAIRS of them\n"
@@ -43,6 +45,7 @@ static const char help[] =
 	"destroyed),\n"
 	"      create (an EC pair), create-aes (an AES key), seal (an EC pair made, wrapped and\n"
 	"      authenticated), cbc, parts (HMAC in three parts), find (an object by its label),\n"
+	"      decrypt (1 KiB by AES-CBC), wrap (an AES key by AES key wrap),\n"
 	"      rsa (a signature with a persistent RSA-2048 key),\n"
 	"      ml-dsa (ML-DSA-65), ml-kem (an AES key decapsulated with ML-KEM-768 and destroyed)\n"
 	"options: --session: session keys instead of persistent ones; --size BYTES of data a call\n"
@@ -295,6 +298,9 @@ static int run(char **words, int count, struct task_options options)
 	const char *command = count ? words[0] : "";
 	if (strcmp(command, "floor") == 0)
 		return run_floor(number(words, count, 1, 1), count > 2 ? words[2] : NULL);
+	if (strcmp(command, "verification") == 0)
+		return printf("p50_us=%.1f\n",
+		              floor_measure_verification(number(words, count, 1, 1))) < 0;
 	if (strcmp(command, "fill") == 0)
 		return run_fill((long)number(words, count, 1, 0));
 	if (strcmp(command, "keys") == 0 && count == 2)

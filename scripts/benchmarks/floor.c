@@ -2,6 +2,7 @@
 #include "scripts/benchmarks/samples.h"
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -107,6 +108,35 @@ struct floor floor_measure(double seconds)
 {
 	return (struct floor){ .unix_us = lowest(connect_unix, seconds / 2),
 		               .tcp_us = lowest(connect_tcp, seconds / 2) };
+}
+
+double floor_measure_verification(double seconds)
+{
+	unsigned char digest[32] = { 1 }, signature[80];
+	size_t size = sizeof signature;
+	EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new(key, NULL);
+	must(context && EVP_PKEY_sign_init(context) == 1 &&
+	             EVP_PKEY_sign(context, signature, &size, digest, sizeof digest) == 1 &&
+	             EVP_PKEY_verify_init(context) == 1,
+	     "signature");
+
+	struct samples samples;
+	samples_init(&samples);
+	double start = time_now(), until = start + seconds, end = start;
+	do {
+		start = end;
+		must(EVP_PKEY_verify(context, signature, size, digest, sizeof digest) == 1,
+		     "verification");
+		end = time_now();
+	} while (samples_add(&samples, end - start) && end < until);
+	EVP_PKEY_CTX_free(context);
+	EVP_PKEY_free(key);
+
+	samples_sort(&samples);
+	double median = samples_percentile(&samples, 50);
+	samples_free(&samples);
+	return median;
 }
 
 double floor_measure_disk(const char *folder, double seconds)

@@ -9,6 +9,8 @@ struct floor {
 };
 
 struct floor floor_measure(double seconds);
+/* Microseconds of the median verification of a P-256 signature by OpenSSL, with a kept context. */
+double floor_measure_verification(double seconds);
 /* Microseconds of the median fdatasync of 4 KiB written in a file that is there already, in this
  * folder. */
 double floor_measure_disk(const char *folder, double seconds);

@@ -111,6 +111,27 @@ static void prepare_unwrap(struct task_context *context)
 	destroy_key(context);
 }
 
+static void prepare_wrap(struct task_context *context)
+{
+	CK_BBOOL yes = CK_TRUE;
+	CK_ULONG size = KEY_SIZE;
+	CK_ATTRIBUTE data_key[] = { { CKA_VALUE_LEN, &size, sizeof size },
+		                    { CKA_EXTRACTABLE, &yes, 1 } };
+	prepare_unwrap(context);
+	module_must(context->module->p11->C_GenerateKey(context->session,
+	                                                &(CK_MECHANISM){ CKM_AES_KEY_GEN, NULL, 0 },
+	                                                data_key, 2, &context->key),
+	            "C_GenerateKey");
+}
+
+static void prepare_decryption(struct task_context *context)
+{
+	find_persistent(context, CKO_SECRET_KEY, "bench-decrypt");
+	if (context->key == CK_INVALID_HANDLE)
+		context->key = make_secret(context, CKM_AES_KEY_GEN, CKA_DECRYPT,
+		                           context->options->persistent, "bench-decrypt");
+}
+
 /* A signature takes a number of attempts that depends on the key and the message. A fixed key,
  * deterministic signatures and a short cycle of messages give every module the same work. */
 static void prepare_ml_dsa(struct task_context *context)
@@ -270,6 +291,28 @@ static void run_cbc(struct task_context *context)
 	encrypt(context, &(CK_MECHANISM){ CKM_AES_CBC, iv, sizeof iv });
 }
 
+/* Without padding, any blocks are a ciphertext. */
+static void run_decryption(struct task_context *context)
+{
+	CK_FUNCTION_LIST *p11 = context->module->p11;
+	CK_BYTE iv[16] = { 0 };
+	CK_ULONG size = context->options->size;
+	module_must(p11->C_DecryptInit(context->session,
+	                               &(CK_MECHANISM){ CKM_AES_CBC, iv, sizeof iv }, context->key),
+	            "C_DecryptInit");
+	module_must(p11->C_Decrypt(context->session, context->data, size, context->output, &size),
+	            "C_Decrypt");
+}
+
+static void run_wrap(struct task_context *context)
+{
+	CK_ULONG size = sizeof context->wrapped;
+	module_must(context->module->p11->C_WrapKey(
+			    context->session, &(CK_MECHANISM){ CKM_AES_KEY_WRAP, NULL, 0 },
+			    context->wrapping_key, context->key, context->wrapped, &size),
+	            "C_WrapKey");
+}
+
 static void run_session_key(struct task_context *context)
 {
 	context->key = make_secret(context, CKM_AES_KEY_GEN, CKA_ENCRYPT, CK_FALSE,
@@ -361,6 +404,8 @@ static const struct task tasks[] = {
 	{ "create-aes", 0, prepare_nothing, run_create_aes },
 	{ "seal", 64, prepare_seal, run_seal },
 	{ "cbc", 1024, prepare_aes, run_cbc },
+	{ "decrypt", 1024, prepare_decryption, run_decryption },
+	{ "wrap", 0, prepare_wrap, run_wrap },
 	{ "sign", 32, prepare_ecdsa, run_ecdsa },
 	{ "parts", 64, prepare_hmac, run_hmac_parts },
 	{ "find", 0, prepare_nothing, run_find },

@@ -94,7 +94,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		                                   .find = find_objects,
 		                                   .read = read_attributes,
 		                                   .operate = use_key };
-	struct key_source source = { &ops };
+	struct key_source source = { .ops = &ops };
 	struct node_offer section = { .slot = "0123456789abcdef" };
 	struct key_offer offer = { .section = &section };
 	const struct catalog_search search = {

@@ -237,7 +237,9 @@ CK_RV opening_confirm(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
 	 * seal. */
 	if (has_both && object_key_type(sealed->object) == CKK_AES)
 		return CKR_WRONG_RESULT;
-	if (!print.is_known && match == KEY_UNTESTED)
+	bool has_later_check_value = check_value_is_deferred(sealed->object) &&
+	                             !check_value_needs_seal(sealed->object);
+	if (!print.is_known && match == KEY_UNTESTED && !has_later_check_value)
 		return CKR_OK;
 	if (!print.is_known)
 		return check_value_compare_copy(sealed->domain, sealed->session, key,

@@ -46,22 +46,6 @@ bool pair_test_applies(const Craton__Object *object)
 	return choose_mechanism(object) != 0;
 }
 
-/* Builds the OpenSSL public key from the attributes of `object`. Returns NULL if OpenSSL refuses
- * it. An EC key is built from its point, because decoding its SubjectPublicKeyInfo would take
- * longer than the whole test. */
-static EVP_PKEY *make_public_key(const Craton__Object *object)
-{
-	struct attribute_list list = object_list(object);
-	if (object_key_type(object) == CKK_RSA)
-		return openssl_key_from_parts(&list);
-	if (object_key_type(object) != CKK_EC)
-		return openssl_key_from_info(attribute_list_bytes(&list, CKA_PUBLIC_KEY_INFO),
-		                             true);
-
-	int curve = openssl_key_find_curve(attribute_list_bytes(&list, CKA_EC_PARAMS));
-	return openssl_key_from_point(curve, key_info_point(&list));
-}
-
 static CK_RV sign_and_verify(const struct sealed_key *sealed, CK_OBJECT_HANDLE key,
                              EVP_PKEY *public_key, enum key_match *out)
 {
@@ -97,7 +81,8 @@ static CK_RV sign_and_verify(const struct sealed_key *sealed, CK_OBJECT_HANDLE k
 CK_RV pair_test_run(const struct sealed_key *sealed, CK_OBJECT_HANDLE key, enum key_match *out)
 {
 	*out = KEY_UNTESTED;
-	EVP_PKEY *public_key = make_public_key(sealed->object);
+	struct attribute_list list = object_list(sealed->object);
+	EVP_PKEY *public_key = key_info_decode(&list);
 	CK_RV rv = public_key ? sign_and_verify(sealed, key, public_key, out) : CKR_OK;
 
 	EVP_PKEY_free(public_key);

@@ -1,12 +1,13 @@
 /* An imported, unwrapped, derived or decapsulated key can be wrong from its first moment, which no
- * check of its seal reveals. So a key that will be stored is made a second time, as a session key,
- * and both must have the same value and attributes. Only backend/ uses this header. */
+ * check of its seal reveals. So the key is made a second time, as a session key, and both must have
+ * the same value and attributes. On a slow token the two are made at once. A session key is made
+ * only once if the domain does not check results. Only backend/ uses this header. */
 #pragma once
 #include "backend/key/make/made_key.h"
 
 /* A way to make a key from fixed inputs. */
 struct key_recipe {
-	/* Makes the key, and seals it into `object`. */
+	/* Makes the key, and seals it into `object`. Two threads may call it at once. */
 	CK_RV (*make)(struct domain *domain, const void *input, enum key_keeping keeping,
 	              Craton__Object *object);
 
@@ -16,7 +17,9 @@ struct key_recipe {
 	const void *input;
 	enum key_keeping keeping;
 
-	/* True if a healthy token may give another key each time. */
+	/* True if a healthy token may give another key each time. Such a session key is made once.
+	 * A stored one is always made three times, and passes if all are equal or all differ. So
+	 * neither the result nor the time tells which of the two it was. */
 	bool may_be_random;
 };
 

@@ -1,4 +1,5 @@
 #include "backend/key/format/key_info.h"
+#include "common/cryptoki/key/curve.h"
 #include "common/messages/bytes.h"
 #include "common/cryptoki/der.h"
 #include "common/cryptoki/key/openssl_key.h"
@@ -154,23 +155,41 @@ static bool multiply(const EC_GROUP *group, struct bytes value, uint8_t out[POIN
 	return done;
 }
 
-CK_RV key_info_set_private(struct attribute_list *list, struct bytes value)
+/* Returns the public key of the private `value` on the curve `params`, or NULL. */
+static EVP_PKEY *compute_public_key(struct bytes params, struct bytes value)
 {
-	int curve = openssl_key_find_curve(attribute_list_bytes(list, CKA_EC_PARAMS));
+	const char *algorithm = curve_algorithm(params);
+	if (algorithm)
+		return EVP_PKEY_new_raw_private_key_ex(digest_context(), algorithm, NULL,
+		                                       value.data, value.size);
+
+	int curve = openssl_key_find_curve(params);
+	if (curve == NID_undef || value.size > POINT_SIZE_MAX)
+		return NULL;
+
 	uint8_t point[POINT_SIZE_MAX];
 	size_t size;
-	if (curve == NID_undef || attribute_list_get(list, CKA_PUBLIC_KEY_INFO) ||
-	    value.size > POINT_SIZE_MAX)
+	EVP_PKEY *key = NULL;
+	EC_GROUP *group = EC_GROUP_new_by_curve_name_ex(digest_context(), NULL, curve);
+	if (group && multiply(group, value, point, &size))
+		key = openssl_key_from_point(curve, (struct bytes){ point, size });
+
+	EC_GROUP_free(group);
+	return key;
+}
+
+CK_RV key_info_set_private(struct attribute_list *list, struct bytes value)
+{
+	const Craton__Attribute *said = attribute_list_get(list, CKA_PUBLIC_KEY_INFO);
+	if (said && !said->value.len)
 		return CKR_OK;
 
-	EC_GROUP *group = EC_GROUP_new_by_curve_name_ex(digest_context(), NULL, curve);
-	EVP_PKEY *key = group && multiply(group, value, point, &size)
-	                        ? openssl_key_from_point(curve, (struct bytes){ point, size })
-	                        : NULL;
-	CK_RV rv = key ? set(list, key) : CKR_OK;
+	EVP_PKEY *key = compute_public_key(attribute_list_bytes(list, CKA_EC_PARAMS), value);
+	CK_RV rv = CKR_OK;
+	if (key)
+		rv = said ? check(said, key) : set(list, key);
 
 	EVP_PKEY_free(key);
-	EC_GROUP_free(group);
 	return rv;
 }
 
@@ -187,4 +206,22 @@ struct bytes key_info_point(const struct attribute_list *list)
 	bool is_point = has_algorithm && is_whole && !bits.failed && bits.size &&
 	                *bits.data == 0x04;
 	return is_point ? (struct bytes){ bits.data, bits.size } : none;
+}
+
+EVP_PKEY *key_info_decode(const struct attribute_list *list)
+{
+	CK_KEY_TYPE type = attribute_list_ulong(list, CKA_KEY_TYPE, CK_UNAVAILABLE_INFORMATION);
+	if (type == CKK_RSA)
+		return openssl_key_from_parts(list);
+
+	/* OpenSSL verifies no ECDSA signature on the curve SM2. */
+	int curve = openssl_key_find_curve(attribute_list_bytes(list, CKA_EC_PARAMS));
+	if (curve == NID_sm2)
+		return NULL;
+
+	/* Decoding a SubjectPublicKeyInfo takes several times as long as a verification. */
+	struct bytes point = key_info_point(list);
+	if (type == CKK_EC && curve != NID_undef && point.size)
+		return openssl_key_from_point(curve, point);
+	return openssl_key_from_info(attribute_list_bytes(list, CKA_PUBLIC_KEY_INFO), true);
 }

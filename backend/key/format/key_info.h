@@ -15,9 +15,9 @@
  * for commands which create new private keys". Returns CKR_HOST_MEMORY if memory runs out. */
 CK_RV key_info_set(struct attribute_list *list);
 
-/* Adds CKA_PUBLIC_KEY_INFO to the attributes `list` of an EC private key, by computing the public
- * point from `value`, the key's CKA_VALUE. The list stays unchanged if it has the attribute
- * already, or if the curve is unknown. Returns CKR_HOST_MEMORY if the attribute cannot be added. */
+/* Adds or checks CKA_PUBLIC_KEY_INFO as key_info_set does, for an EC or Edwards private key. It
+ * computes the public point from `value`, the key's CKA_VALUE. The list stays unchanged if the
+ * curve is unknown. */
 CK_RV key_info_set_private(struct attribute_list *list, struct bytes value);
 
 /* Adds CKA_PUBLIC_KEY_INFO as key_info_set does, for a key whose attributes were read from the
@@ -34,6 +34,10 @@ CK_RV key_info_set_public_value(struct attribute_list *list, const struct parame
 /* Returns the CKA_VALUE of the post-quantum public key in the SubjectPublicKeyInfo `info`. The
  * result points into `info`. Its size is 0 if `info` is not a key of the parameter set `set`. */
 struct bytes key_info_find_public_value(const struct parameter_set *set, struct bytes info);
+
+/* Builds the public key of the public or private key `list`, for OpenSSL to verify or encrypt with.
+ * Returns NULL if that key is unknown, or OpenSSL cannot use it. The caller frees the result. */
+EVP_PKEY *key_info_decode(const struct attribute_list *list);
 
 /* Returns the uncompressed public point from the CKA_PUBLIC_KEY_INFO of an EC key. The result
  * points into `list`. Its size is 0 if the list has no such point. */

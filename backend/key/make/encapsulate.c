@@ -5,6 +5,7 @@
 #include "backend/key/seal_private.h"
 #include "backend/key/wrap.h"
 #include "backend/token/adapt.h"
+#include "backend/token/answer.h"
 #include "common/cryptoki/key/parameter_set.h"
 
 /* The arguments of a call of C_EncapsulateKey or C_DecapsulateKey. */
@@ -28,8 +29,12 @@ static CK_RV run_encapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem
 		return rv;
 
 	made->handle = secret;
+	struct attribute_list key = object_list(call->key->object);
+	const struct parameter_set *set = parameter_set_of(&key);
 	if (!size || size > sizeof ciphertext)
 		return CKR_DEVICE_ERROR;
+	if (set && size != set->ciphertext_size)
+		return CKR_WRONG_RESULT;
 
 	buf_add(call->output, ciphertext, size);
 	return call->output->failed ? CKR_HOST_MEMORY : CKR_OK;

@@ -1,5 +1,6 @@
 /* Generates secret keys, key pairs and domain parameters in the token. */
 #include "backend/domain/domain_private.h"
+#include "backend/key/check/generator.h"
 #include "backend/key/held.h"
 #include "backend/key/make/learn.h"
 #include "backend/key/make/made_key.h"
@@ -56,7 +57,8 @@ static CK_RV make_secret(struct made_key *key, const CK_MECHANISM *mechanism,
  * Loaded keys belong to keeper sessions, which stay open permanently. The key is created directly
  * in such a session, so it need not be copied there. It is then sealed on a session from the
  * pool. */
-static CK_RV generate_kept(struct made_key *key, const CK_MECHANISM *mechanism)
+static CK_RV generate_kept(struct made_key *key, const CK_MECHANISM *mechanism,
+                           struct generator_check *check)
 {
 	struct token *token = domain_token(key->domain);
 	CK_SESSION_HANDLE keeper;
@@ -71,8 +73,10 @@ static CK_RV generate_kept(struct made_key *key, const CK_MECHANISM *mechanism)
 	if (rv == CKR_OK)
 		rv = token_borrow_for(token, &(struct token_need){ .generation = generation },
 		                      &key->session);
-	if (rv == CKR_OK)
+	if (rv == CKR_OK) {
+		generator_check_begin(check);
 		return made_key_end(key, made_key_learn(key));
+	}
 
 	token_key_destroy(token, &(struct token_key){ key->handle, generation });
 	return rv;
@@ -80,15 +84,18 @@ static CK_RV generate_kept(struct made_key *key, const CK_MECHANISM *mechanism)
 
 /* Generates a key in a borrowed session, with attributes that allow it to be sealed. That key is
  * destroyed afterwards, and at most a copy with the final attributes stays in the token. */
-static CK_RV generate_copied(struct made_key *key, const CK_MECHANISM *mechanism)
+static CK_RV generate_copied(struct made_key *key, const CK_MECHANISM *mechanism,
+                             struct generator_check *check)
 {
 	CK_RV rv = token_borrow(domain_token(key->domain), &key->session);
 	if (rv != CKR_OK)
 		return rv;
 
 	rv = make_secret(key, mechanism, key->session);
-	if (rv == CKR_OK)
+	if (rv == CKR_OK) {
+		generator_check_begin(check);
 		rv = made_key_learn(key);
+	}
 	return made_key_end(key, rv);
 }
 
@@ -99,9 +106,13 @@ CK_RV generate_key(struct domain *domain, const CK_MECHANISM *mechanism, Craton_
 	bool is_kept = !seal_is_lasting(object) && plan_is_sealed_as_used(&plan, object);
 	made_key_begin(&key, domain, object, is_kept ? KEEP_ITSELF : KEEP_COPY);
 
-	if (key.keeping == KEEP_ITSELF)
-		return generate_kept(&key, mechanism);
-	return generate_copied(&key, mechanism);
+	struct generator_check check;
+	CK_RV rv = generator_check_init(&check, domain, mechanism, object, NULL, false);
+	if (rv == CKR_OK && is_kept)
+		rv = generate_kept(&key, mechanism, &check);
+	else if (rv == CKR_OK)
+		rv = generate_copied(&key, mechanism, &check);
+	return generator_check_end(&check, object, rv);
 }
 
 struct made_pair {
@@ -119,7 +130,8 @@ static bool is_point_tested(const Craton__Object *public_object)
 static CK_RV learn_public(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
                           const struct made_pair *pair)
 {
-	if (pair->key.needs_proof && !is_point_tested(pair->public_object))
+	bool is_checked = pair->key.needs_proof || domain_checks_results(pair->key.domain);
+	if (is_checked && !is_point_tested(pair->public_object))
 		return learn_twice(p11, session, pair->key.public_handle, pair->public_object);
 
 	/* After a failure, remove the point that was read, which may be malformed. This function
@@ -173,8 +185,9 @@ static bool is_quickly_generated(const Craton__Object *public_object)
 	return object_get(public_object, CKA_EC_PARAMS) || type == CKK_ML_DSA || type == CKK_ML_KEM;
 }
 
-CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
-                        Craton__Object *public_object, Craton__Object *private_object)
+static CK_RV generate_in_token(struct domain *domain, const CK_MECHANISM *mechanism,
+                               Craton__Object *public_object, Craton__Object *private_object,
+                               struct generator_check *check)
 {
 	static struct job_timer timer;
 	struct token *token = domain_token(domain);
@@ -182,9 +195,6 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 	struct made_pair pair = { .public_object = public_object };
 	struct plan_token plan = seal_token(domain);
 	struct physical public_half = { .count = 0 }, private_half = { .count = 0 };
-
-	if (held_kind(public_object) & domain_held_made(domain))
-		return held_generate(domain, public_object, private_object);
 
 	plan_generated_public_key(&public_half, &plan, public_object);
 	plan_new_key(&private_half, &plan, private_object);
@@ -213,9 +223,24 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 
 	if (rv == CKR_OK) {
 		struct overlap learning = { .run = learn_pair, .context = &pair, .timer = &timer };
+		generator_check_begin(check);
 		rv = made_key_wrap(&pair.key, &learning);
 	}
 	return made_key_end(&pair.key, rv);
+}
+
+CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
+                        Craton__Object *public_object, Craton__Object *private_object)
+{
+	if (held_kind(public_object) & domain_held_made(domain))
+		return held_generate(domain, public_object, private_object);
+
+	struct generator_check check;
+	CK_RV rv = generator_check_init(&check, domain, mechanism, private_object, public_object,
+	                                !is_quickly_generated(public_object));
+	if (rv == CKR_OK)
+		rv = generate_in_token(domain, mechanism, public_object, private_object, &check);
+	return generator_check_end(&check, public_object, rv);
 }
 
 /* Returns true if the generated `number` has as many bits as the attribute `bits` has requested, or

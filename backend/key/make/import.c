@@ -26,14 +26,16 @@ static void import_parts(const struct plan_token *token, struct physical *physic
 		               secret->items[i]->value.len);
 }
 
-/* Computes the public point of an imported EC private key, and stores it in the object as
- * CKA_PUBLIC_KEY_INFO. Some tokens need the point whenever the key is unsealed (plan_opened_key).
- */
+/* Computes the public point of an imported EC or Edwards private key, and stores it in the object
+ * as CKA_PUBLIC_KEY_INFO. The node verifies signatures with it, and some tokens need it whenever an
+ * EC key is unsealed (plan_opened_key). */
 static CK_RV set_point(const struct attribute_list *secret, Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
 	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
-	if (object_class(object) != CKO_PRIVATE_KEY || object_key_type(object) != CKK_EC || !value)
+	CK_KEY_TYPE type = object_key_type(object);
+	if (object_class(object) != CKO_PRIVATE_KEY || (type != CKK_EC && type != CKK_EC_EDWARDS) ||
+	    !value)
 		return CKR_OK;
 
 	CK_RV rv = key_info_set_private(&list, attribute_bytes(value));
@@ -135,8 +137,10 @@ static CK_RV import_any_key(struct domain *domain, const void *input, enum key_k
 	if (rv != CKR_OK)
 		return rv;
 
-	if (held_kind(object) & domain_held_made(domain))
-		return held_import(domain, secret, object);
+	if (held_kind(object) & domain_held_made(domain)) {
+		rv = set_point(secret, object);
+		return rv == CKR_OK ? held_import(domain, secret, object) : rv;
+	}
 
 	bool is_rsa = object_class(object) == CKO_PRIVATE_KEY && object_key_type(object) == CKK_RSA;
 	return is_rsa ? import_rsa(domain, secret, object)
@@ -148,8 +152,8 @@ static bool has_right_check_value(const void *input, const Craton__Object *objec
 	return check_value_fits(object, attribute_list_bytes(input, CKA_VALUE));
 }
 
-CK_RV seal_import(struct domain *domain, const struct attribute_list *secret,
-                  Craton__Object *object)
+static CK_RV import_object(struct domain *domain, const struct attribute_list *secret,
+                           enum key_keeping keeping, Craton__Object *object)
 {
 	if (secret->count > SECRET_PARTS_MAX)
 		return CKR_TEMPLATE_INCONSISTENT;
@@ -158,8 +162,15 @@ CK_RV seal_import(struct domain *domain, const struct attribute_list *secret,
 
 	const struct key_recipe recipe = { .make = import_any_key,
 		                           .is_evident = has_right_check_value,
-		                           .input = secret };
+		                           .input = secret,
+		                           .keeping = keeping };
 	return repetition_make_key(domain, &recipe, object);
+}
+
+CK_RV seal_import(struct domain *domain, const struct attribute_list *secret,
+                  Craton__Object *object)
+{
+	return import_object(domain, secret, KEEP_NOTHING, object);
 }
 
 CK_RV seal_import_for_use(struct domain *domain, const struct attribute_list *secret,
@@ -168,6 +179,5 @@ CK_RV seal_import_for_use(struct domain *domain, const struct attribute_list *se
 	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
 	bool is_kept = object_class(object) == CKO_SECRET_KEY && secret->count == 1 && value &&
 	               value->value.len % 8 == 0;
-	return is_kept ? import_key(domain, secret, KEEP_COPY, object)
-	               : seal_import(domain, secret, object);
+	return import_object(domain, secret, is_kept ? KEEP_COPY : KEEP_NOTHING, object);
 }

@@ -48,6 +48,10 @@ CK_RV public_point_recover(const struct module *module, CK_SESSION_HANDLE sessio
                            const struct unwrap_source *from, const struct physical *template_,
                            struct attribute_list *out);
 
+/* Does the same for the `key` in the token, which signs twice for it. Returns the token's code. */
+CK_RV public_point_recover_loaded(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
+                                  CK_OBJECT_HANDLE key, struct attribute_list *out);
+
 #define POINT_NUMBER_SIZE_MAX 80
 #define POINT_SIGNATURE_COUNT 2
 

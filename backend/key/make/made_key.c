@@ -149,7 +149,8 @@ static CK_RV compute_mac(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAN
 {
 	struct mac_job *job = context;
 	*temporary = 0;
-	return seal_compute_mac(job->key->domain, session, job->key->object, job->mac);
+	return seal_compute_mac(job->key->domain, session, job->key->object,
+	                        seal_is_lasting(job->key->object), job->mac);
 }
 
 static CK_RV prove_beside_mac(struct made_key *key)
@@ -183,7 +184,11 @@ static CK_RV seal_wrapped(struct made_key *key)
 	if (key->needs_proof)
 		return prove_beside_mac(key);
 
-	rv = seal_set_mac(key->domain, key->session, key->object);
+	/* A session key with a wrong MAC fails loudly, so one computation is enough. */
+	uint8_t mac[SHA256_SIZE];
+	rv = seal_compute_mac(key->domain, key->session, key->object, false, mac);
+	if (rv == CKR_OK)
+		rv = seal_put_mac(mac, key->object);
 	return rv == CKR_OK ? seal_check_curve(key->domain, key->session, key->object) : rv;
 }
 
@@ -229,11 +234,26 @@ static bool end_keeping(struct made_key *key, CK_RV rv)
 	return false;
 }
 
+/* Checks that the copy for the key's first use is the sealed key. A proof of the seal has done that
+ * already. */
+static CK_RV confirm_copy(const struct made_key *key)
+{
+	if (key->needs_proof || key->keeping != KEEP_COPY || !domain_checks_results(key->domain))
+		return CKR_OK;
+
+	const struct sealed_key sealed = { key->domain, key->session, key->object };
+	return opening_confirm(&sealed, key->kept.handle);
+}
+
 CK_RV made_key_end(struct made_key *key, CK_RV rv)
 {
 	if (rv == CKR_OK)
 		rv = seal_made(key);
 	bool is_kept = end_keeping(key, rv);
+	if (is_kept) {
+		rv = confirm_copy(key);
+		is_kept = rv == CKR_OK;
+	}
 
 	/* If this is not known yet, test whether the token can compute the key's check value from
 	 * its seal, so that later keys can defer theirs. A failure of this test does not fail the

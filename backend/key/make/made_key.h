@@ -3,7 +3,7 @@
  *
  *   1. The caller creates the key.
  *   2. The key is wrapped, its attributes are read, and it is copied for its first use.
- *   3. The HMAC is computed.
+ *   3. The HMAC is computed, and the copy is compared with the seal.
  *   4. The original key is destroyed.
  *
  * A lasting key is not copied. Its seal is proved in step 3 (backend/key/check/new_seal.h), and the

@@ -114,8 +114,8 @@ static CK_RV sign_digest(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OB
 	               : rv;
 }
 
-static CK_RV recover_from_key(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
-                              CK_OBJECT_HANDLE key, struct attribute_list *out)
+CK_RV public_point_recover_loaded(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
+                                  CK_OBJECT_HANDLE key, struct attribute_list *out)
 {
 	struct point_signature signatures[POINT_SIGNATURE_COUNT] = { { .digest = { 1 } },
 		                                                     { .digest = { 2 } } };
@@ -150,7 +150,7 @@ CK_RV public_point_recover(const struct module *module, CK_SESSION_HANDLE sessio
 
 	CK_RV rv = unwrap_key_as(module, session, from, signing.list, signing.count, &key);
 	if (rv == CKR_OK)
-		rv = recover_from_key(module->p11, session, key, out);
+		rv = public_point_recover_loaded(module->p11, session, key, out);
 
 	CK_RV destroyed = key ? module->p11->C_DestroyObject(session, key) : CKR_OK;
 	return answer_is_transient(rv) ? rv : destroyed;

@@ -9,6 +9,7 @@
 #include "backend/token/pool/share.h"
 #include "common/base/log/log.h"
 #include <assert.h>
+#include <openssl/evp.h>
 #include <pthread.h>
 #include <stdlib.h>
 
@@ -149,6 +150,8 @@ static void destroy_entry(struct key_cache *cache, struct entry *entry)
 			log_warn("backend", "key eviction failed rv=%s", answer_name(rv).text);
 	}
 
+	EVP_PKEY_CTX_free(entry->key.verification);
+	EVP_PKEY_free(entry->key.public_key);
 	craton__object__free_unpacked(entry->key.object, NULL);
 	free(entry);
 }
@@ -317,8 +320,8 @@ static bool is_sealed_class(CK_OBJECT_CLASS class)
 	return class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY;
 }
 
-static CK_RV load_stored_key(struct domain *domain, const Craton__Object *object,
-                             struct token_key *out, bool *is_padded)
+static CK_RV load_confirmed_key(struct domain *domain, const Craton__Object *object,
+                                struct token_key *out, bool *is_padded)
 {
 	struct sealed_key sealed = { .domain = domain, .object = object };
 	CK_RV rv = token_borrow(domain_token(domain), &sealed.session);
@@ -355,8 +358,9 @@ static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *obje
 	/* A key that this node has just created may still be in the token. */
 	if (is_sealed_class(class) && new_keys_take(domain_new_keys(cache->domain), object, out))
 		return CKR_OK;
-	if (is_sealed_class(class) && seal_is_lasting(object))
-		return load_stored_key(cache->domain, object, out, is_padded);
+	if (is_sealed_class(class) &&
+	    (seal_is_lasting(object) || domain_checks_results(cache->domain)))
+		return load_confirmed_key(cache->domain, object, out, is_padded);
 
 	CK_SESSION_HANDLE keeper;
 	CK_RV rv = token_keeper_enter_any(token, &keeper);

@@ -12,6 +12,7 @@
 #include "backend/key/seal.h"
 #include "backend/token/pool/background.h"
 #include "common/base/id.h"
+#include <openssl/types.h>
 
 struct key_cache;
 struct source_key;
@@ -44,6 +45,11 @@ struct loaded_key {
 	/* The owner's object if this is a resident key (backend/key/resident/source_key.h), and
 	 * otherwise NULL. */
 	struct source_key *resident;
+
+	/* The decoded public key and a context that verifies with it, once a check has needed them
+	 * (backend/selftest/result_check.h). */
+	EVP_PKEY *_Atomic public_key;
+	EVP_PKEY_CTX *_Atomic verification;
 };
 
 /* Creates an empty cache for up to `capacity` keys in the token of `domain`. Returns NULL if memory

@@ -468,18 +468,13 @@ static void go_back_to_mark(struct parts *parts)
 		             parts->first_output.size, parts->output_size);
 }
 
-CK_RV parts_rewind(struct parts *parts)
+/* Passes the input so far to an operation that has just begun. It must give the known output. */
+static CK_RV replay_input(struct parts *parts)
 {
 	struct buf known;
-	go_back_to_mark(parts);
-	if (parts->is_kept)
-		return CKR_OK;
-
 	buf_init(&known, COPY_SIZE_MAX + BLOCK_ROOM);
-	CK_RV rv = begin_on_session(parts, TOKEN_HOLD_PARTS);
-	if (rv == CKR_OK)
-		rv = step(parts, update_with_all,
-		          &(struct bytes){ parts->input.data, parts->input.size }, &known);
+	CK_RV rv = step(parts, update_with_all,
+	                &(struct bytes){ parts->input.data, parts->input.size }, &known);
 
 	if (rv == CKR_OK && known.size != parts->output_size)
 		rv = CKR_DEVICE_ERROR;
@@ -488,6 +483,37 @@ CK_RV parts_rewind(struct parts *parts)
 
 	buf_finish(&known);
 	return rv;
+}
+
+CK_RV parts_rewind(struct parts *parts)
+{
+	go_back_to_mark(parts);
+	if (parts->is_kept)
+		return CKR_OK;
+
+	CK_RV rv = begin_on_session(parts, TOKEN_HOLD_PARTS);
+	return rv == CKR_OK ? replay_input(parts) : rv;
+}
+
+CK_RV parts_duplicate(struct parts *copy, const struct parts *parts, CK_MECHANISM *mechanism)
+{
+	*copy = *parts;
+	copy->ticket = 0;
+	copy->mechanism = mechanism;
+	buf_init(&copy->input, KEPT_SIZE_MAX);
+	buf_init(&copy->first_output, COPY_SIZE_MAX);
+
+	/* The session comes first, because the caller tries again with each part if there is none.
+	 */
+	CK_RV rv = copy->is_kept ? CKR_OK : begin_on_session(copy, TOKEN_HOLD_PARTS);
+	if (rv != CKR_OK)
+		return rv;
+
+	buf_add(&copy->input, parts->input.data, parts->input.size);
+	buf_add(&copy->first_output, parts->first_output.data, parts->first_output.size);
+	if (copy->input.failed || copy->first_output.failed)
+		return CKR_HOST_MEMORY;
+	return copy->is_kept ? CKR_OK : replay_input(copy);
 }
 
 void parts_keep_whole(struct parts *parts, bool has_own_iv)

@@ -97,6 +97,11 @@ bool parts_can_rewind(const struct parts *parts);
  * the operation cannot continue. */
 CK_RV parts_rewind(struct parts *parts);
 
+/* Begins a second operation like `parts` in `copy`, with `mechanism`, and brings it to the same
+ * position. parts_can_rewind must be true. The errors are those of parts_begin and parts_rewind.
+ * The caller calls parts_end for `copy` in any case. */
+CK_RV parts_duplicate(struct parts *copy, const struct parts *parts, CK_MECHANISM *mechanism);
+
 /* Turns a multi-part operation into a single-part one. It goes back to the position that parts_mark
  * has recorded, and gives up the token session. All input is buffered from then on, and parts_final
  * passes it to the token in one call. Output that was already returned is not returned again.

@@ -167,17 +167,26 @@ static void run_preparation(void *argument)
 	preinit_next(preparation->preinit, &preparation->last);
 }
 
-/* Starts C_SignInit for the next signature in the background, while this signature is still being
- * made. This is done for resident keys (keys that stay in their owner's token), which the node
- * checks at each use. On a slow token, the time saved makes up for those checks. */
-static void prepare_in_parallel(struct preinit *preinit, struct preinit_last *last)
+/* Prepares one session for the next signature, on a background thread if the token is slow. */
+static void prepare_in_background(struct preinit *preinit, const struct preinit_last *last)
 {
 	static struct job_timer timer;
 	struct preparation preparation = { preinit, *last };
 
-	last->is_due = false;
+	preparation.last.is_made_twice = false;
 	background_run(key_cache_background(preinit->key_cache), &timer, run_preparation,
 	               &preparation, sizeof preparation);
+}
+
+/* Starts C_SignInit for the next signature while this signature is still being made. This is done
+ * for resident keys (keys that stay in their owner's token), which the node checks at each use. On
+ * a slow token, the time saved makes up for those checks. */
+static void prepare_in_parallel(struct preinit *preinit, struct preinit_last *last)
+{
+	prepare_in_background(preinit, last);
+	if (last->is_made_twice)
+		prepare_in_background(preinit, last);
+	last->is_due = false;
 }
 
 CK_RV preinit_operate(struct preinit *preinit, struct preinit_last *last, Craton__CryptKind kind,
@@ -186,8 +195,9 @@ CK_RV preinit_operate(struct preinit *preinit, struct preinit_last *last, Craton
 {
 	CK_RV rv;
 	if (kind == CRATON__CRYPT_KIND__SIGN && mechanism->ulParameterLen == 0) {
-		note_signature(last, key, mechanism->mechanism);
-		if (key->resident && last->is_due)
+		if (last)
+			note_signature(last, key, mechanism->mechanism);
+		if (last && key->resident && last->is_due)
 			prepare_in_parallel(preinit, last);
 		if (sign_prepared(preinit, key, mechanism->mechanism, data, out, &rv))
 			return rv;
@@ -230,6 +240,8 @@ void preinit_next(struct preinit *preinit, struct preinit_last *last)
 {
 	if (!last->is_due)
 		return;
+	if (last->is_made_twice)
+		prepare_in_background(preinit, last);
 	last->is_due = false;
 
 	int64_t now_ms = clock_ms();

@@ -29,6 +29,10 @@ struct preinit_last {
 	/* True if the last two signatures used the same key and mechanism, and preinit_next has not
 	 * yet prepared a session for the next one. */
 	bool is_due;
+
+	/* True if the signature is computed twice, so that the next one needs two sessions. The
+	 * caller of preinit_operate sets it. */
+	bool is_made_twice;
 };
 
 /* Creates an empty set of sessions on which C_SignInit is called before a request arrives. The set
@@ -41,7 +45,7 @@ void preinit_destroy(struct preinit *preinit);
 
 /* Performs a single-part operation as operate does. A signature uses a session on which C_SignInit
  * has already been called for this key and mechanism, if there is one. The signature is noted in
- * `last` for preinit_next. */
+ * `last` for preinit_next, unless that is NULL. */
 CK_RV preinit_operate(struct preinit *preinit, struct preinit_last *last, Craton__CryptKind kind,
                       CK_MECHANISM *mechanism, const struct loaded_key *key,
                       const struct bytes *data, const struct bytes *signature, struct buf *out);

@@ -106,12 +106,15 @@ static struct job_thread *find_thread_locked(struct background *background)
 	return thread;
 }
 
-/* Returns true if the job may go to a background thread. The job must be slow, the caller must not
- * be a background thread, and the token's sessions must share their objects. Any other token is
- * used through a single session, so nothing could run in parallel. */
+/* Returns true if the job may go to a background thread. The job must be slow, and a request must
+ * wait for the caller: that is its own thread, or one that runs a job which borrows itself. The
+ * token's sessions must also share their objects. Any other token is used through a single session,
+ * so nothing could run in parallel. */
 static bool may_hand_over(struct background *background, const struct job_timer *timer)
 {
-	return is_slow(timer) && !current && token_traits(background->token).shares_objects;
+	bool is_awaited = !current || share_wants_spare_sessions();
+	return background && is_slow(timer) && is_awaited &&
+	       token_traits(background->token).shares_objects;
 }
 
 /* Gives `job` to a background thread, and returns that thread. Returns NULL if no thread is free.
@@ -261,7 +264,10 @@ static CK_RV run_overlap(const struct overlap *overlap, CK_SESSION_HANDLE sessio
 {
 	int64_t begun_us = clock_us();
 	CK_RV rv = overlap->run(overlap->context, session, temporary);
-	record_time(overlap->timer, begun_us);
+
+	/* A job that found no spare session has not shown how long it takes. */
+	if (rv != CKR_SESSION_COUNT)
+		record_time(overlap->timer, begun_us);
 	return rv;
 }
 
@@ -275,13 +281,19 @@ static void run_on_spare_session(void *argument)
 	struct used_session used = { .token = background->token };
 
 	struct token_need need = { .is_spare = true };
-	bool has_session = token_borrow_for(used.token, &need, &used.session) == CKR_OK;
-	CK_RV rv = CKR_OK;
-	if (has_session)
+	bool has_session = !overlap->borrows_itself &&
+	                   token_borrow_for(used.token, &need, &used.session) == CKR_OK;
+	CK_RV rv = CKR_SESSION_COUNT;
+	if (has_session) {
 		rv = run_overlap(overlap, used.session, &used.made[0]);
+	} else if (overlap->borrows_itself) {
+		share_want_spare_sessions(true);
+		rv = run_overlap(overlap, CK_INVALID_HANDLE, &used.made[0]);
+		share_want_spare_sessions(false);
+	}
 
 	pthread_mutex_lock(&background->lock);
-	overlap->state = has_session && rv == CKR_OK ? OVERLAP_DONE : OVERLAP_DUE;
+	overlap->state = rv == CKR_OK ? OVERLAP_DONE : OVERLAP_DUE;
 	pthread_mutex_unlock(&background->lock);
 	pthread_cond_broadcast(&current->overlap_ended);
 
@@ -308,9 +320,13 @@ void overlap_cancel(struct overlap *overlap)
 	if (!overlap->thread)
 		return;
 
+	const struct queue_progress *queue = overlap->queue;
+	if (!queue)
+		queue = token_get_progress(overlap->background->token);
+
 	pthread_mutex_lock(&overlap->background->lock);
 	while (overlap->state == OVERLAP_RUNNING) {
-		int64_t begun_ms = share_begin_wait(token_get_progress(overlap->background->token));
+		int64_t begun_ms = share_begin_wait(queue);
 		pthread_cond_wait(&overlap->thread->overlap_ended, &overlap->background->lock);
 		share_end_wait(begun_ms);
 		token_note_step();

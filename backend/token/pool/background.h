@@ -6,11 +6,16 @@
  * only if jobs of its kind have recently been slow, and a thread is free. Otherwise the caller runs
  * the job itself. There is no queue, so work cannot pile up, and no job is dropped. */
 #pragma once
+#include "backend/queue/progress.h"
 #include "backend/token/token.h"
 #include <stdatomic.h>
 
 /* A run of a job counts as slow if it takes more than this many microseconds. */
 #define JOB_SLOW_US 150
+
+/* A job with more bytes of input than this may be slow even on a software token. It needs a timer
+ * apart from the jobs with little input. */
+#define JOB_LARGE_INPUT_SIZE 16384
 
 /* The maximum size in bytes of the argument that background_run copies for a job. */
 #define JOB_ARGUMENT_SIZE_MAX 64
@@ -67,6 +72,13 @@ struct overlap {
 	/* The record of whether this kind of job is slow enough for a background thread. */
 	struct job_timer *timer;
 
+	/* True if `run` gets no session, and borrows what it needs. On a background thread it then
+	 * gets only spare sessions. The caller must hold none when it calls overlap_end. */
+	bool borrows_itself;
+
+	/* The queue in which `run` waits, or NULL for that of the node's own token. */
+	const struct queue_progress *queue;
+
 	/* The set of threads given to overlap_begin. Only background.c uses this field and the
 	 * following ones. */
 	struct background *background;
@@ -79,9 +91,10 @@ struct overlap {
 };
 
 /* Starts `overlap->run` on a background thread with a free token session of its own, if the job is
- * slow and both are available. The caller must hold a session until overlap_end or overlap_cancel,
- * so that the token is not restarted in between. Until then the caller must not touch the data that
- * `run` writes. */
+ * slow and both are available. Unless the job borrows itself, the caller must hold a session until
+ * overlap_end or overlap_cancel, so that the token is not restarted in between. Until then the
+ * caller must not touch the data that `run` writes. With a `background` of NULL, a job that borrows
+ * itself is left to overlap_end. */
 void overlap_begin(struct background *background, struct overlap *overlap);
 
 /* Waits for `overlap->run`, and returns its result. If `run` was not started or has failed, this

@@ -3,6 +3,7 @@
 
 static _Thread_local struct token_borrower *current;
 static _Thread_local deadline_ms *current_deadline;
+static _Thread_local bool wants_spare_sessions;
 
 void token_set_borrower(struct token_borrower *borrower)
 {
@@ -12,6 +13,16 @@ void token_set_borrower(struct token_borrower *borrower)
 struct token_borrower *share_get_borrower(void)
 {
 	return current;
+}
+
+void share_want_spare_sessions(bool is_wanted)
+{
+	wants_spare_sessions = is_wanted;
+}
+
+bool share_wants_spare_sessions(void)
+{
+	return wants_spare_sessions;
 }
 
 struct queue_caller share_get_caller(void)

@@ -45,6 +45,11 @@ struct token_borrower {
  * count against that client's share of the pool. With NULL they count as the node's own. */
 void token_set_borrower(struct token_borrower *borrower);
 
+/* Sets whether all work of the calling thread is optional, so that it borrows only spare sessions
+ * (token_need.is_spare). */
+void share_want_spare_sessions(bool is_wanted);
+bool share_wants_spare_sessions(void);
+
 /* Returns the client and the process for which the calling thread works. */
 struct queue_caller share_get_caller(void);
 

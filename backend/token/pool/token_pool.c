@@ -371,6 +371,13 @@ static CK_RV open_session(struct token *token, struct pool_entry *lease, CK_SESS
 CK_RV token_borrow_for(struct token *token, const struct token_need *need,
                        CK_SESSION_HANDLE *session)
 {
+	struct token_need spare;
+	if (share_wants_spare_sessions()) {
+		spare = *need;
+		spare.is_spare = true;
+		need = &spare;
+	}
+
 	if (need->hold != TOKEN_HOLD_NONE && share_get_borrower())
 		token_sessions(token, SESSIONS_TRIED);
 

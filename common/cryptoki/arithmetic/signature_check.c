@@ -7,6 +7,7 @@
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <stdatomic.h>
 
 /* The size in bytes of a buffer for an ECDSA or DSA signature in DER. */
 #define DER_SIZE_MAX 192
@@ -56,16 +57,32 @@ static bool begin_verification(EVP_PKEY_CTX *context, CK_MECHANISM_TYPE hash,
 	return !hash || (digest && EVP_PKEY_CTX_set_signature_md(context, digest) == 1);
 }
 
+static EVP_PKEY_CTX *create_context(EVP_PKEY *key, CK_MECHANISM_TYPE hash,
+                                    const CK_RSA_PKCS_PSS_PARAMS *pss)
+{
+	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), key, NULL);
+	if (context && begin_verification(context, hash, pss))
+		return context;
+
+	EVP_PKEY_CTX_free(context);
+	return NULL;
+}
+
+static enum signature_verdict verify_digest(EVP_PKEY_CTX *context, struct bytes digest,
+                                            struct bytes signature)
+{
+	if (!context)
+		return SIGNATURE_UNCHECKED;
+	return make_verdict(EVP_PKEY_verify(context, signature.data, signature.size, digest.data,
+	                                    digest.size) == 1);
+}
+
 enum signature_verdict signature_verify_digest(EVP_PKEY *key, CK_MECHANISM_TYPE hash,
                                                const CK_RSA_PKCS_PSS_PARAMS *pss,
                                                struct bytes digest, struct bytes signature)
 {
-	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), key, NULL);
-	enum signature_verdict verdict = SIGNATURE_UNCHECKED;
-	if (context && begin_verification(context, hash, pss))
-		verdict = make_verdict(EVP_PKEY_verify(context, signature.data, signature.size,
-		                                       digest.data, digest.size) == 1);
-
+	EVP_PKEY_CTX *context = create_context(key, hash, pss);
+	enum signature_verdict verdict = verify_digest(context, digest, signature);
 	EVP_PKEY_CTX_free(context);
 	return clear_errors(verdict);
 }
@@ -84,10 +101,23 @@ static enum signature_verdict check_rsa(const EVP_PKEY *key, const CK_MECHANISM 
 	return rsa_block_check(numbers, mechanism, input, signature);
 }
 
+/* Verifies with the kept context, unless another thread has it. */
+static enum signature_verdict verify_with_kept(EVP_PKEY *key, EVP_PKEY_CTX *_Atomic *kept,
+                                               struct bytes digest, struct bytes signature)
+{
+	EVP_PKEY_CTX *context = atomic_exchange(kept, NULL);
+	if (!context)
+		context = create_context(key, 0, NULL);
+
+	enum signature_verdict verdict = verify_digest(context, digest, signature);
+	EVP_PKEY_CTX_free(atomic_exchange(kept, context));
+	return verdict;
+}
+
 /* Checks ECDSA or DSA. PKCS#11 has r and s side by side, and OpenSSL takes them in DER. The writer
  * fails on the number 0, which is in no valid signature. */
-static enum signature_verdict check_r_and_s(EVP_PKEY *key, struct bytes digest,
-                                            struct bytes signature)
+static enum signature_verdict check_r_and_s(EVP_PKEY *key, EVP_PKEY_CTX *_Atomic *kept,
+                                            struct bytes digest, struct bytes signature)
 {
 	uint8_t space[DER_SIZE_MAX];
 	struct der_writer writer = { .data = space, .at = sizeof space };
@@ -102,7 +132,7 @@ static enum signature_verdict check_r_and_s(EVP_PKEY *key, struct bytes digest,
 	if (!der.size)
 		return SIGNATURE_WRONG;
 
-	return signature_verify_digest(key, 0, NULL, digest, der);
+	return verify_with_kept(key, kept, digest, der);
 }
 
 /* OpenSSL rejects every signature of a DSA key whose subprime has none of the standard's sizes. */
@@ -136,19 +166,20 @@ static enum signature_verdict check_eddsa(EVP_PKEY *key, const CK_MECHANISM *mec
 	return verdict;
 }
 
-static enum signature_verdict check_input(EVP_PKEY *key, const CK_MECHANISM *mechanism,
-                                          struct bytes input, struct bytes signature)
+static enum signature_verdict check_input(EVP_PKEY *key, EVP_PKEY_CTX *_Atomic *kept,
+                                          const CK_MECHANISM *mechanism, struct bytes input,
+                                          struct bytes signature)
 {
 	const struct mechanism_facts *facts = mechanism_facts(mechanism->mechanism);
 	switch (facts ? facts->key_type : KEY_TYPE_NONE) {
 	case CKK_RSA:
 		return check_rsa(key, mechanism, input, signature);
 	case CKK_EC:
-		return check_r_and_s(key, input, signature);
+		return check_r_and_s(key, kept, input, signature);
 	case CKK_DSA:
 		if (!has_standard_subprime(key))
 			return SIGNATURE_UNCHECKED;
-		return check_r_and_s(key, input, signature);
+		return check_r_and_s(key, kept, input, signature);
 	case CKK_EC_EDWARDS:
 		return check_eddsa(key, mechanism, input, signature);
 	default:
@@ -156,13 +187,24 @@ static enum signature_verdict check_input(EVP_PKEY *key, const CK_MECHANISM *mec
 	}
 }
 
-enum signature_verdict signature_check(EVP_PKEY *key, const CK_MECHANISM *mechanism,
-                                       struct bytes data, struct bytes signature)
+enum signature_verdict signature_check_kept(EVP_PKEY *key, EVP_PKEY_CTX *_Atomic *kept,
+                                            const CK_MECHANISM *mechanism, struct bytes data,
+                                            struct bytes signature)
 {
 	uint8_t space[SIGNATURE_DIGEST_SIZE_MAX];
 	struct bytes input;
 	if (!signature_hash_data(mechanism->mechanism, data, space, &input))
 		return clear_errors(SIGNATURE_UNCHECKED);
 
-	return clear_errors(check_input(key, mechanism, input, signature));
+	return clear_errors(check_input(key, kept, mechanism, input, signature));
+}
+
+enum signature_verdict signature_check(EVP_PKEY *key, const CK_MECHANISM *mechanism,
+                                       struct bytes data, struct bytes signature)
+{
+	EVP_PKEY_CTX *_Atomic kept = NULL;
+	enum signature_verdict verdict = signature_check_kept(key, &kept, mechanism, data,
+	                                                      signature);
+	EVP_PKEY_CTX_free(kept);
+	return verdict;
 }

@@ -21,9 +21,16 @@ enum signature_verdict {
 enum signature_verdict signature_check(EVP_PKEY *key, const CK_MECHANISM *mechanism,
                                        struct bytes data, struct bytes signature);
 
+/* Does the same faster for a key that is used often. `*kept` is NULL at first, and then keeps
+ * OpenSSL's context for this key. Threads may share it, and its owner frees it at the end. */
+enum signature_verdict signature_check_kept(EVP_PKEY *key, EVP_PKEY_CTX *_Atomic *kept,
+                                            const CK_MECHANISM *mechanism, struct bytes data,
+                                            struct bytes signature);
+
+#define SIGNATURE_DIGEST_SIZE_MAX 64
+
 /* Sets `*out` to the digest of `data` in `space` if the mechanism `type` hashes, and otherwise to
  * `data`. Returns false if OpenSSL lacks or forbids the hash. */
-#define SIGNATURE_DIGEST_SIZE_MAX 64
 bool signature_hash_data(CK_MECHANISM_TYPE type, struct bytes data,
                          uint8_t space[SIGNATURE_DIGEST_SIZE_MAX], struct bytes *out);
 

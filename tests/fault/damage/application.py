@@ -2,15 +2,18 @@
 import ctypes
 import hmac
 
+from cryptography.hazmat.primitives import keywrap
+from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 import objects
 from clusters import Trouble, must
-from cryptoki import CKR_SIGNATURE_INVALID, Refusal, make_mechanism
+from cryptoki import CKK_RSA, CKO_PUBLIC_KEY, CKR_SIGNATURE_INVALID, Refusal, make_mechanism
 from objects import TEXT
 
-CKR_ENCRYPTED_DATA_INVALID = 0x40
+CKM_RSA_PKCS = 1
+RECIPIENT = rsa.generate_private_key(65537, 1024)
 OBJECTS_KEPT = 2 * len(objects.KINDS)
 LONG_TEXT = TEXT * 70_000    # the library sends this much in several requests
 
@@ -27,15 +30,9 @@ def find_handle(session, stored):
 
 
 def call_in_parts(session, operation, data):
-    """Returns None if the slot rejects the ciphertext. A wrong session key or plaintext can appear so, and counts as a wrong reply."""
     output, size = ctypes.create_string_buffer(len(data)), ctypes.c_ulong(len(data))
     session.call(f"{operation}Update", data, len(data), output, ctypes.byref(size))
-    try:
-        return output.raw[:size.value] + session.call_for_bytes(f"{operation}Final")
-    except Refusal as refusal:
-        if refusal.code != CKR_ENCRYPTED_DATA_INVALID:
-            raise
-        return None
+    return output.raw[:size.value] + session.call_for_bytes(f"{operation}Final")
 
 
 def is_accepted(session, key, data, mac):
@@ -111,11 +108,26 @@ class Application:
         self.expect("Sign", session.sign(make_mechanism(objects.CKM_SHA256_HMAC), key, [data]), mac)
         self.expect("Verify", is_accepted(session, key, [data], mac), True)
 
+    def use_data_key(self, session, dice):
+        """Wraps a data key as a database does, and encrypts it to a public key as its owner might."""
+        master, value = dice.randbytes(32), dice.randbytes(32)
+        keys = session.create({**objects.AES, "value": master, "wrap": True}), session.create({**objects.AES, "value": value, "extractable": True})
+        self.expect("WrapKey", session.call_for_bytes("WrapKey", make_mechanism(objects.CKM_AES_KEY_WRAP), *keys), keywrap.aes_key_wrap(master, value))
+
+        modulus = RECIPIENT.public_key().public_numbers().n.to_bytes(128, "big")
+        public = session.create({"object_class": CKO_PUBLIC_KEY, "key_type": CKK_RSA, "modulus": modulus, "public_exponent": b"\1\0\1", "encrypt": True})
+        session.call("EncryptInit", make_mechanism(CKM_RSA_PKCS), public)
+        try:
+            self.expect("Encrypt", RECIPIENT.decrypt(session.call_for_bytes("Encrypt", value, len(value)), padding.PKCS1v15()), value)
+        except ValueError:
+            self.wrong.append("Encrypt")
+
     def call_other_functions(self, session, dice, is_in_parts):
         """Reaches the token's functions that `work` does not need."""
         data = LONG_TEXT if is_in_parts else TEXT
         self.use_cipher(session, dice, data)
         self.use_mac(session, dice, data)
+        self.use_data_key(session, dice)
         session.draw_random(32)
         pin = session.module.pin.encode()
         session.call("SetPIN", pin, len(pin), pin, len(pin))

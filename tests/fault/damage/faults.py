@@ -17,13 +17,14 @@ FILES = {"directory.db": 6, "directory.db-wal": 3, "directory.db-shm": 2, "log.d
 OTHER_FILES = ("background", "cratond.log", "audit/*")
 
 # For each function: how often it is drawn, and the highest n, which is about its number of results in one round of the application.
-RUNNING_FUNCTIONS = {"C_WrapKey": (10, 14), "C_UnwrapKey": (12, 30), "C_CreateObject": (10, 14), "C_DeriveKey": (2, 2), "C_GenerateKey": (1, 1),
-                     "C_GenerateKeyPair": (3, 2), "C_GetAttributeValue": (12, 16), "C_Sign": (16, 90), "C_SignFinal": (1, 1), "C_Encrypt": (4, 10),
-                     "C_EncryptUpdate": (1, 1), "C_EncryptFinal": (1, 1), "C_Decrypt": (1, 1), "C_DecryptUpdate": (1, 1), "C_DecryptFinal": (1, 1),
-                     "C_Verify": (2, 2), "C_VerifyFinal": (1, 1), "C_DigestFinal": (1, 1), "C_GenerateRandom": (1, 1), "C_CopyObject": (1, 1)}
+RUNNING_FUNCTIONS = {"C_WrapKey": (10, 30), "C_UnwrapKey": (12, 36), "C_CreateObject": (10, 18), "C_DeriveKey": (2, 2), "C_GenerateKey": (1, 1),
+                     "C_GenerateKeyPair": (3, 3), "C_GetAttributeValue": (12, 18), "C_Sign": (16, 100), "C_SignFinal": (1, 2), "C_Encrypt": (4, 20),
+                     "C_EncryptUpdate": (1, 4), "C_EncryptFinal": (1, 2), "C_Decrypt": (1, 4), "C_DecryptUpdate": (1, 1), "C_DecryptFinal": (1, 2),
+                     "C_Verify": (2, 2), "C_VerifyFinal": (1, 1), "C_DigestFinal": (1, 1), "C_GenerateRandom": (1, 2), "C_CopyObject": (1, 3)}
 STARTING_FUNCTIONS = {"C_GetSlotList": (1, 1), "C_GetSlotInfo": (1, 1), "C_GetTokenInfo": (2, 3), "C_GetSessionInfo": (1, 1), "C_GetMechanismList": (1, 1),
                       "C_GetMechanismInfo": (1, 40), "C_FindObjects": (3, 8), "C_GetAttributeValue": (4, 30), "C_Sign": (2, 3), "C_CreateObject": (1, 8),
                       "C_WrapKey": (1, 6), "C_UnwrapKey": (1, 8)}
+STUCK_KEYS = 2    # a generator that gives a constant only once cannot be told from a sound one
 TOKEN_EFFECTS = {"wrong-result": "result", "wrong-key": "key"}
 DISK_ERRORS = {"read-error": ("read_error",), "write-error": ("write_error", "fsync_error")}
 
@@ -95,8 +96,10 @@ class Injector:
     def falsify(self, fault, node, dice):
         functions = RUNNING_FUNCTIONS if fault.state == "running" else STARTING_FUNCTIONS
         nth, bit = dice.randint(1, functions[fault.target][1]), dice.randrange(1 << 16)
-        effect = "stuck" if fault.target == "C_GenerateKey" else TOKEN_EFFECTS[fault.damage]
-        self.hosts.falsify(node.name, fault.target, effect, nth=nth, bit=bit)
+        if fault.target == "C_GenerateKey":
+            self.hosts.falsify(node.name, fault.target, "stuck", count=STUCK_KEYS, nth=nth)
+        else:
+            self.hosts.falsify(node.name, fault.target, TOKEN_EFFECTS[fault.damage], nth=nth, bit=bit)
         return f"nth={nth} bit={bit}"
 
     def break_disk(self, fault, node, path, dice):

@@ -12,7 +12,7 @@ from faults import DISK_ERRORS, find_files
 from hosts import TRAILING_ENTRIES
 
 NOT_FIRED, NO_EFFECT, REPAIRED, UNCHECKED, PERSON, FAILED = OUTCOMES = (
-    "not fired", "without effect", "repaired by itself", "wrong reply", "needed a person", "failed")
+    "not fired", "without effect", "repaired by itself", "wrong verdict", "needed a person", "failed")
 
 # CKR_DEVICE_ERROR, CKR_DEVICE_REMOVED and CKR_TOKEN_NOT_PRESENT: an application that knows only the damaged node may be refused.
 NOT_SERVING = (0x30, 0x32, 0xe0)
@@ -20,6 +20,7 @@ HASTY = "[timeouts]\nconnect = 200ms\ncommand = 200ms\n[recovery]\nwait = 100ms\
 RESTARTS_MAX = 3
 NOTICED = re.compile(r"state (damaged|repaired)|wrong token result|write failed|(consensus|voting) suspended|not (taken|updated)|token probe started")
 REPLACEMENT_NEEDED = re.compile(r"state damaged .*cannot repair.*")
+VERDICTS = ("C_Verify", "C_VerifyFinal")    # they carry no bytes, and stay the token's
 STUCK_KEY = b"\x5b" * 32    # tests/fault/token/other_key.c
 
 
@@ -189,7 +190,8 @@ class Trial:
 
         is_stuck = self.fault.target == "C_GenerateKey" and any(result == objects.encrypt_text(STUCK_KEY) for _, result in self.application.results)
         wrong = self.application.take_wrong_results() + ["GenerateKey"] * is_stuck
-        must(not wrong or (self.fault.is_in_token and self.has_fired() and "GeneratedRsa" not in wrong), f"wrong result: {', '.join(wrong)}")
+        is_verdict = self.fault.target in VERDICTS and self.has_fired() and wrong == ["Verify"]
+        must(not wrong or is_verdict, f"wrong result: {', '.join(wrong)}")
         self.notes += [f"wrong={name}" for name in wrong]
 
         if self.needed_person:

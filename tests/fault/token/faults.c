@@ -82,6 +82,12 @@ static int take_wrong(struct faults *faults, const char *name, const char *value
 		faults->wrong_effect = WRONG_KEY;
 	else if (strcmp(name, "wrong") == 0 && strcmp(value, "stuck") == 0)
 		faults->wrong_effect = WRONG_STUCK;
+	else if (strcmp(name, "wrong") == 0 && strcmp(value, "short") == 0)
+		faults->wrong_effect = WRONG_SHORT;
+	else if (strcmp(name, "list_calls") == 0)
+		faults->lists_calls = strcmp(value, "yes") == 0;
+	else if (strcmp(name, "own_iv") == 0)
+		faults->has_own_iv = strcmp(value, "yes") == 0;
 	else if (strcmp(name, "wrong_mechanism") == 0)
 		faults->wrong_mechanism = control_number(name, value);
 	else if (strcmp(name, "wrong_attribute") == 0)
@@ -212,10 +218,10 @@ bool faults_count_result(struct token_result result, enum wrong_effect effect)
 	return is_wrong;
 }
 
-void faults_report_wrong(enum function function)
+static void report_function(const char *suffix, enum function function)
 {
 	char path[PATH_MAX];
-	snprintf(path, sizeof path, "%s.wrong", control.path);
+	snprintf(path, sizeof path, "%s.%s", control.path, suffix);
 	FILE *file = fopen(path, "ae");
 	if (!file) {
 		perror(path);
@@ -223,4 +229,14 @@ void faults_report_wrong(enum function function)
 	}
 	fprintf(file, "%s\n", functions[function].name);
 	fclose(file);
+}
+
+void faults_report_wrong(enum function function)
+{
+	report_function("wrong", function);
+}
+
+void faults_report_call(enum function function)
+{
+	report_function("calls", function);
 }

@@ -8,6 +8,7 @@
  *	removed = yes        the token is not in its slot, and its sessions are gone when it is back
  *	one_process = yes    the module starts in one process at a time
  *	lose_sessions = N    as after the token's own restart: every session and session object is gone. Done once for each new N
+ *	list_calls = yes     each call adds a line with its function to CONTROL.calls
  *	wrong = result       calls give wrong results with CKR_OK; wrong.h has the details
  *
  * latency, hang, error and crash may be narrowed, each with:
@@ -36,12 +37,13 @@ struct fault {
 	bool is_on, is_narrowed, is_after;
 	bool functions[FUNCTIONS];
 };
-enum wrong_effect { WRONG_NONE, WRONG_RESULT, WRONG_KEY, WRONG_STUCK };
+enum wrong_effect { WRONG_NONE, WRONG_RESULT, WRONG_KEY, WRONG_STUCK, WRONG_SHORT };
 #define WRONG_ANY (~0ul)
 #define THREAD_NAME_SIZE 16
 struct faults {
 	struct fault latency, hang, error, crash, wrong;
 	enum wrong_effect wrong_effect;
+	bool has_own_iv, lists_calls;
 	unsigned long wrong_mechanism, wrong_attribute, wrong_bit; /* WRONG_ANY unless they are given */
 	unsigned long wrong_nth, wrong_count;
 	char wrong_spared_thread[THREAD_NAME_SIZE];
@@ -70,3 +72,5 @@ struct token_result {
 bool faults_count_result(struct token_result result, enum wrong_effect effect);
 /* Adds a line to CONTROL.wrong. */
 void faults_report_wrong(enum function function);
+/* Adds a line to CONTROL.calls. */
+void faults_report_call(enum function function);

@@ -127,6 +127,8 @@ static CK_RV visit_begin(struct visit *visit, enum function function)
 {
 	visit->function = function;
 	faults_now(&visit->faults);
+	if (visit->faults.lists_calls)
+		faults_report_call(function);
 	if (function_kind(function) != LIBRARY)
 		lose_sessions(&visit->faults);
 	uint64_t time_us = latency_us(visit);

@@ -44,6 +44,15 @@ static CK_RV falsify_bytes(struct token_result result, CK_RV rv, void *bytes, co
 	return rv;
 }
 
+static CK_RV falsify_output(struct token_result result, CK_RV rv, void *bytes, CK_ULONG *size)
+{
+	if (rv == CKR_OK && bytes && *size > 2 && faults_count_result(result, WRONG_SHORT)) {
+		*size -= 2;
+		faults_report_wrong(result.function);
+	}
+	return falsify_bytes(result, rv, bytes, size);
+}
+
 static CK_RV falsify_verdict(struct token_result result, CK_RV rv)
 {
 	bool is_verdict = rv == CKR_OK || rv == CKR_SIGNATURE_INVALID;
@@ -103,14 +112,14 @@ static CK_ULONG infer_key_size(const CK_MECHANISM *mechanism, CK_ULONG wrapped_s
 	                          CK_BYTE *out, CK_ULONG *size) \
 	{ \
 		CK_RV rv = inner->name(session, in, in_size, out, size); \
-		return falsify_bytes(describe_operation(AT_##name, session), rv, out, size); \
+		return falsify_output(describe_operation(AT_##name, session), rv, out, size); \
 	}
 
 #define FINAL(name) \
 	static CK_RV wrong_##name(CK_SESSION_HANDLE session, CK_BYTE *out, CK_ULONG *size) \
 	{ \
 		CK_RV rv = inner->name(session, out, size); \
-		return falsify_bytes(describe_operation(AT_##name, session), rv, out, size); \
+		return falsify_output(describe_operation(AT_##name, session), rv, out, size); \
 	}
 
 #define INFO(name, pointer) \
@@ -121,7 +130,6 @@ static CK_ULONG infer_key_size(const CK_MECHANISM *mechanism, CK_ULONG wrapped_s
 		return falsify_bytes(describe_call(AT_##name, NULL), rv, info, &size); \
 	}
 
-INIT(C_EncryptInit)
 INIT(C_DecryptInit)
 INIT(C_SignInit)
 INIT(C_SignRecoverInit)
@@ -165,6 +173,20 @@ static CK_RV wrong_C_GetMechanismInfo(CK_SLOT_ID slot, CK_MECHANISM_TYPE type,
 	CK_ULONG size = sizeof *info;
 	CK_RV rv = inner->C_GetMechanismInfo(slot, type, info);
 	return falsify_bytes((struct token_result){ AT_C_GetMechanismInfo, type }, rv, info, &size);
+}
+
+static CK_RV wrong_C_EncryptInit(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                                 CK_OBJECT_HANDLE key)
+{
+	struct faults faults;
+	faults_now(&faults);
+
+	if (faults.has_own_iv && mechanism && mechanism->mechanism == CKM_AES_GCM) {
+		const CK_GCM_PARAMS *gcm = mechanism->pParameter;
+		inner->C_GenerateRandom(session, gcm->pIv, gcm->ulIvLen);
+	}
+	return remember_mechanism(session, mechanism,
+	                          inner->C_EncryptInit(session, mechanism, key));
 }
 
 static CK_RV wrong_C_DigestInit(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism)
@@ -317,7 +339,7 @@ static CK_RV wrong_C_WrapKey(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 	if (rv != CKR_OK || !capacity)
 		return rv;
 	if (!faults_count_result(result, WRONG_KEY))
-		return falsify_bytes(result, rv, out, size);
+		return falsify_output(result, rv, out, size);
 
 	struct model_key model = { inner, session, key, infer_key_size(mechanism, *size) };
 	CK_OBJECT_HANDLE other = other_key_create(&model);

@@ -5,6 +5,7 @@
  *	                      A created, copied, unwrapped or derived key has another value.
  *	                      The keys of a generated pair do not match.
  *	wrong = key           C_WrapKey correctly wraps another key of the same kind.
+ *	wrong = short         The output of an operation or of C_WrapKey lacks its last two bytes.
  *	wrong = stuck         Random bytes, generated secret keys and P-256 pairs are constant.
  *
  *	wrong_function = …    only these functions
@@ -14,6 +15,8 @@
  *	wrong_nth = N         the first wrong result among those that match; default: 1
  *	wrong_count = N       the number of wrong results from there on; default: all
  *	wrong_bit = N         the bit to flip, modulo the result's size; default: one in the middle
+ *
+ *	own_iv = yes          C_EncryptInit replaces the IV of AES-GCM by a random one
  *
  * Failed calls and queries for a length do not count. Each new control file and each new process
  * counts from 1. Every wrong result adds a line with its function to CONTROL.wrong. */

@@ -1,5 +1,6 @@
 /* Token calls beside requests (backend/token/pool/background.h). Each call steps the clock by a
  * millisecond, so every job is slow. */
+#include "backend/token/pool/share.h"
 #include "tests/unit/node/through_library.h"
 #include "tests/support/stepped_clock.h"
 
@@ -7,8 +8,8 @@
 #define THREAD_COUNT 6
 
 static atomic_bool holds_destructions, holds_generations, holds_openings, refuses_generation,
-	fails_in_background, ends_macs;
-static atomic_int held, background_calls, background_reads;
+	fails_in_background, ends_macs, pairs_encryptions;
+static atomic_int held, paired_count, background_calls, background_reads;
 
 static void hold_call(const atomic_bool *holds)
 {
@@ -32,6 +33,10 @@ CK_RV intercept_token_call(const char *function)
 		return atomic_exchange(&refuses_generation, false) ? CKR_ATTRIBUTE_READ_ONLY
 		                                                   : CKR_OK;
 	}
+	if (strcmp(function, "C_Encrypt") == 0 && pairs_encryptions) {
+		paired_count++;
+		AWAIT("the other encryption", paired_count >= 2);
+	}
 	if (strcmp(function, "C_OpenSession") == 0)
 		hold_call(&holds_openings);
 	if (!background_is_current() || strcmp(function, "C_OpenSession") == 0 ||
@@ -39,7 +44,10 @@ CK_RV intercept_token_call(const char *function)
 		return CKR_OK;
 	background_calls++;
 	background_reads += strcmp(function, "C_GetAttributeValue") == 0;
-	if (strcmp(function, "C_DestroyObject") == 0)
+
+	/* Like a request's own thread, a second computation destroys by itself if no thread is
+	 * free. */
+	if (strcmp(function, "C_DestroyObject") == 0 && !share_wants_spare_sessions())
 		hold_call(&holds_destructions);
 	return fails_in_background ? CKR_SESSION_HANDLE_INVALID : CKR_OK;
 }
@@ -206,6 +214,20 @@ static void release_evicts_only_idle_session_keys_of_its_slot(void)
 	reply_free(reply);
 }
 
+/* Each of the two computations waits in the token for the other. */
+static void both_computations_of_a_result_are_in_the_token_at_once(void)
+{
+	CK_BYTE block[BLOCK_SIZE];
+	restart_token();
+	use_new_keys(NULL);
+	expect_only_cached_keys();
+
+	pairs_encryptions = true;
+	encrypt_zeros(session, master, block);
+	pairs_encryptions = false;
+	CU_ASSERT_EQUAL(paired_count, 2);
+}
+
 static void calls_for_a_key_pair_overlap(void)
 {
 	static CK_BYTE p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
@@ -306,6 +328,7 @@ TESTS_WITH("slow token", start_node, library_close,
            SAY(new_keys_survive_a_restart_of_the_token_during_background_work),
            SAY(ended_session_keys_leave_the_token_with_the_next_request),
            SAY(release_evicts_only_idle_session_keys_of_its_slot),
+           SAY(both_computations_of_a_result_are_in_the_token_at_once),
            SAY(calls_for_a_key_pair_overlap),
            SAY(keys_are_generated_in_parallel_and_the_loss_of_any_keeper_is_noticed),
            SAY(thread_that_waited_while_a_keeper_opened_opens_the_next_one),

@@ -11,7 +11,7 @@
 enum column { IN_TURN, OVERLAPPED, NOT_AWAITED, COLUMN_COUNT };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static char columns[COLUMN_COUNT][256];
+static char columns[COLUMN_COUNT][512];
 static _Thread_local enum column column;
 
 CK_RV intercept_token_call(const char *function)
@@ -52,27 +52,30 @@ void __wrap_background_return_session(struct background *background, CK_SESSION_
 
 CK_RV __wrap_overlap_end(struct overlap *overlap, CK_SESSION_HANDLE own)
 {
+	enum column before = column;
 	run_really = overlap->run;
 	overlap->run = run_overlapped;
 	CK_RV rv = __real_overlap_end(overlap, own);
-	column = IN_TURN;
+	column = before;
 	return rv;
 }
 
 void __wrap_background_run(struct background *background, struct job_timer *timer,
                            void (*run)(void *), const void *argument, size_t size)
 {
+	enum column before = column;
 	column = NOT_AWAITED;
 	__real_background_run(background, timer, run, argument, size);
-	column = IN_TURN;
+	column = before;
 }
 
 void __wrap_background_return_session(struct background *background, CK_SESSION_HANDLE own,
                                       CK_RV rv, const CK_OBJECT_HANDLE *made, size_t count)
 {
+	enum column before = column;
 	column = NOT_AWAITED;
 	__real_background_return_session(background, own, rv, made, count);
-	column = IN_TURN;
+	column = before;
 }
 
 /* ---- operations. Each calls start_counting between its preparation and the calls that count. */

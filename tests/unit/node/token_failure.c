@@ -478,7 +478,7 @@ static void every_wrong_padding_has_one_code(void)
 		cipher = CKM_AES_CBC_PAD;
 		fail_at(AT_DECRYPT, CKR_OK, 0);
 		CHECK_RESULT(decrypt_result(encrypted), CKR_ENCRYPTED_DATA_INVALID, false);
-		CHECK_EQUAL(failure.calls, 1); /* no more work than for a right one */
+		CHECK_EQUAL(failure.calls, 2); /* no more work than for a right one */
 	}
 	CHECK_RESULT(decrypt_result((struct result){ .size = 0 }), CKR_ENCRYPTED_DATA_LEN_RANGE,
 	             false);

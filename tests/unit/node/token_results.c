@@ -2,12 +2,14 @@
  * self-test themselves. */
 #include "backend/key/wrap.h"
 #include "backend/selftest/raw_unwrap.h"
+#include "backend/selftest/reversal.h"
 #include "backend/selftest/self_test.h"
 #include "backend/survey/question/question_keys.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
 #include "common/base/file.h"
 #include "common/base/path.h"
+#include "common/messages/bytes.h"
 #include "node/health/health_private.h"
 #include "tests/unit/node/key_asks.h"
 #include <stdio.h>
@@ -144,9 +146,18 @@ static void check_parts_are_discarded(struct key *key, Craton__CryptKind kind,
 	CHECK_EQUAL(use_key(key, kind, type, true), CKR_OK);
 }
 
+static void check_part_is_repeated(struct key *key, Craton__CryptKind kind, CK_MECHANISM_TYPE type)
+{
+	uint64_t before = count_wrong_results();
+	falsify("result", "C_SignFinal C_EncryptUpdate", type, 1);
+	CHECK_EQUAL(use_key(key, kind, type, true), CKR_OK);
+	CHECK_EQUAL(count_wrong_results(), before + 1);
+}
+
 static void wrong_rsa_result_never_leaves_the_node(void)
 {
 	begin();
+	domain_set_checking(house.node->domain, false);
 	for (int is_token = 0; is_token < 2; is_token++) {
 		struct key key = generate_private_key(CKM_RSA_PKCS_KEY_PAIR_GEN, is_token);
 		check_all_are_discarded(&key, SIGN, CKM_RSA_PKCS);
@@ -159,6 +170,7 @@ static void wrong_rsa_result_never_leaves_the_node(void)
 		reply_free(key.reply);
 	}
 	CU_ASSERT_NOT_EQUAL(preinit_hits(house.node->preinit), 0);
+	domain_set_checking(house.node->domain, true);
 }
 
 /* Bit n is set if the raw unwrap with the number n is to be wrong. */
@@ -214,28 +226,62 @@ static void wrong_raw_unwrap_is_discarded(void)
 	reply_free(key.reply);
 }
 
-static void setting_checks_other_results(void)
+static void other_results_are_checked_by_default(void)
 {
 	begin();
 	struct key ec = generate_private_key(CKM_EC_KEY_PAIR_GEN, true);
 	struct key aes = make_key(true, FLAGS({ CKA_ENCRYPT, true }, { CKA_DECRYPT, true },
-	                                      { CKA_SIGN, true }, { CKA_VERIFY, true }));
-	struct key one_way = make_key(true, FLAGS({ CKA_ENCRYPT, true }, { CKA_DECRYPT, false },
-	                                          { CKA_SIGN, true }, { CKA_VERIFY, false }));
+	                                      { CKA_SIGN, true }, { CKA_VERIFY, false }));
 
-	house.config.checks_results = true;
 	check_all_are_discarded(&ec, SIGN, CKM_ECDSA);
-	check_all_are_discarded(&aes, SIGN, CKM_AES_CMAC);
-	check_all_are_discarded(&aes, ENCRYPT, CKM_AES_ECB);
-	check_parts_are_discarded(&aes, SIGN, CKM_AES_CMAC);
-	check_parts_are_discarded(&aes, ENCRYPT, CKM_AES_ECB);
-	check_one_is_discarded(&one_way, SIGN, CKM_AES_CMAC);
-	check_one_is_discarded(&one_way, ENCRYPT, CKM_AES_ECB);
-	house.config.checks_results = false;
+	check_one_is_discarded(&aes, SIGN, CKM_AES_CMAC);
+	check_one_is_discarded(&aes, ENCRYPT, CKM_AES_ECB);
+	check_one_is_discarded(&aes, DECRYPT, CKM_AES_ECB);
+	check_part_is_repeated(&aes, SIGN, CKM_AES_CMAC);
+	check_part_is_repeated(&aes, ENCRYPT, CKM_AES_ECB);
 
 	reply_free(ec.reply);
 	reply_free(aes.reply);
-	reply_free(one_way.reply);
+}
+
+static struct loaded_key *borrow_key(struct key *key)
+{
+	struct id id;
+	CHECK_EQUAL(use_key(key, ENCRYPT, CKM_AES_ECB, false), CKR_OK);
+	id_from_bytes(&id, key->ref.id.data, key->ref.id.len);
+	return key_cache_borrow(house.node->key_cache, &id);
+}
+
+/* No token here wraps with an IV of its own, so the check is called with AES key wrap. The wrapping
+ * key has no right to unwrap. */
+static void wrapped_key_must_unwrap_to_its_key(void)
+{
+	begin();
+	struct key master = make_key(
+		true, FLAGS({ CKA_ENCRYPT, true }, { CKA_WRAP, true }, { CKA_UNWRAP, false }));
+	struct key data = make_key(true, FLAGS({ CKA_ENCRYPT, true }, { CKA_EXTRACTABLE, true }));
+	struct loaded_key *wrapping = borrow_key(&master), *key = borrow_key(&data);
+	CK_MECHANISM mechanism = { CKM_AES_KEY_WRAP, NULL, 0 };
+
+	static const char *const effects[] = { "none", "result", "key", "short" };
+	for (size_t i = 0; i < COUNT(effects); i++) {
+		struct buf wrapped;
+		buf_init(&wrapped, 1 << 16);
+		if (i)
+			falsify(effects[i], "C_WrapKey", 0, 1);
+		CHECK_EQUAL(wrap_key(house.node->domain, &mechanism, wrapping, key, &wrapped),
+		            CKR_OK);
+
+		CK_RV rv = reversal_check_wrapped(house.node->domain, &mechanism, wrapping, key,
+		                                  bytes_of_buf(&wrapped));
+		CHECK_EQUAL(rv, i ? CKR_WRONG_RESULT : CKR_OK);
+		buf_finish(&wrapped);
+	}
+
+	key_cache_return(house.node->key_cache, wrapping);
+	key_cache_return(house.node->key_cache, key);
+	reply_free(master.reply);
+	reply_free(data.reply);
 }
 
 static void repeated_random_bytes_are_discarded(void)
@@ -246,7 +292,6 @@ static void repeated_random_bytes_are_discarded(void)
 
 	for (body.size = 1; body.size <= 512; body.size *= 8) {
 		falsify("stuck", "C_GenerateRandom", 0, LASTING);
-		send_request(&request);
 		CHECK_EQUAL(send_request(&request), CKR_DEVICE_ERROR);
 
 		write_control("");
@@ -276,8 +321,13 @@ static void repeated_keys_are_discarded(void)
 		CHECK_EQUAL(generate_secret(CKM_GENERIC_SECRET_KEY_GEN, 20), CKR_OK);
 
 	falsify("stuck", "C_GenerateKey", 0, LASTING);
+	CHECK_EQUAL(generate_secret(CKM_AES_KEY_GEN, 32), CKR_DEVICE_ERROR);
+
+	/* Without the control key, only the first key of a stuck generator passes. */
+	domain_set_checking(house.node->domain, false);
 	CHECK_EQUAL(generate_secret(CKM_AES_KEY_GEN, 32), CKR_OK);
 	CHECK_EQUAL(generate_secret(CKM_AES_KEY_GEN, 32), CKR_DEVICE_ERROR);
+	domain_set_checking(house.node->domain, true);
 
 	/* A sound token may repeat a short key. */
 	for (int i = 0; i < 2; i++)
@@ -285,8 +335,7 @@ static void repeated_keys_are_discarded(void)
 
 	uint64_t before = count_wrong_results();
 	falsify("stuck", "C_GenerateKeyPair", 0, 2);
-	for (int i = 0; i < 2; i++)
-		reply_free(generate_private_key(CKM_EC_KEY_PAIR_GEN, false).reply);
+	reply_free(generate_private_key(CKM_EC_KEY_PAIR_GEN, false).reply);
 	CHECK_EQUAL(count_wrong_results(), before + 1);
 }
 
@@ -364,8 +413,12 @@ static void token_fails_only_while_its_fault_lasts(void)
 	struct self_test *test = create_self_test();
 	uint64_t aes = find_algorithm("AES encryption");
 
+	/* With the checks, the import of the test's key would notice this fault first. */
+	domain_set_checking(house.node->domain, false);
 	falsify("key", "C_WrapKey", 0, 1);
 	CHECK_EQUAL(run_round(test, aes), 1);
+	domain_set_checking(house.node->domain, true);
+
 	CHECK_EQUAL(run_round(test, UINT64_MAX), 0);
 	write_control("error = 0x30\nerror_function = C_Encrypt\n");
 	CHECK_EQUAL(run_round(test, aes), 0);
@@ -406,7 +459,8 @@ static void tear_down(void)
 }
 
 TESTS_WITH("token results", NULL, tear_down, SAY(wrong_rsa_result_never_leaves_the_node),
-           SAY(wrong_raw_unwrap_is_discarded), SAY(setting_checks_other_results),
-           SAY(repeated_random_bytes_are_discarded), SAY(repeated_keys_are_discarded),
-           SAY(self_test_names_each_lasting_fault), SAY(token_fails_only_while_its_fault_lasts),
+           SAY(wrong_raw_unwrap_is_discarded), SAY(other_results_are_checked_by_default),
+           SAY(wrapped_key_must_unwrap_to_its_key), SAY(repeated_random_bytes_are_discarded),
+           SAY(repeated_keys_are_discarded), SAY(self_test_names_each_lasting_fault),
+           SAY(token_fails_only_while_its_fault_lasts),
            SAY(failing_token_serves_only_its_other_algorithms))
