@@ -10,6 +10,8 @@ needs = {
 runs = {
   'join-release': { 'run': ['join-release', '0.2.0'], 'in': ['integration'] },
   'key-due-release': { 'in': ['upgrade', 'integration'] },
+  'upgrade from 0.6.0': { 'run': ['upgrade', '0.6.0'], 'in': ['upgrade', 'integration'], 'waits': 30 },
+  'going back to 0.6.0': { 'run': ['going-back', '0.6.0'], 'in': ['upgrade', 'integration'], 'waits': 30 },
 }
 
 # Mixed versions; tests/support/build-released has the commit of each release. .ci/run has only the latest.
