@@ -208,6 +208,11 @@ void token_want_fresh_sessions(bool is_wanted);
  * Returns the number of open sessions in the pool. */
 size_t token_sessions(struct token *token, size_t wanted);
 
+/* Raises the pool's configured size to twice the default, and with it the quotas for long uses.
+ * That gives each multi-part operation a second session for its check. Returns false if the pool
+ * has that size already, or may not grow. */
+bool token_double_pool(struct token *token);
+
 /* Shrinks the session pool to its configured size if it has grown beyond that, unless the extra
  * sessions were used since the previous call. The extra sessions are closed, so that other users of
  * the token can have them. */

@@ -1,8 +1,9 @@
 /* Runs a multi-part operation a second time, on another session, and compares the output of each
  * part before it leaves the node. So neither input nor output has to be kept for the check.
  *
- * The second session counts against the client's quota for long uses. If there is none, the
- * operation goes on alone, and catches up later from its copy of the input. */
+ * The second session counts against the client's quota for long uses, so the pool is doubled when
+ * that is full. If the token or the node's settings forbid that, the operation goes on alone, and
+ * the second one catches up later from its copy of the input. */
 #pragma once
 #include "backend/key/use/parts.h"
 #include "node/crypt/result.h"

@@ -230,11 +230,15 @@ static struct multipart *find_checked_locked(struct multiparts *multiparts, cons
 	return best;
 }
 
-/* Frees a session for a new operation, by ending the second operation of a waiting one. So the
- * checks take no place from applications. Returns false if there is none. */
-static bool take_session_from_check(struct multiparts *multiparts, const char *client)
+/* Finds a session for a new operation while checks fill the quota, so that they take no place from
+ * applications. If the pool cannot grow, a waiting operation loses its second one. Returns false if
+ * there is none. */
+static bool make_room_beside_checks(struct node *node, const char *client)
 {
+	struct multiparts *multiparts = node->multiparts;
 	struct lockstep taken = { .mechanism = NULL };
+	if (domain_checks_results(node->domain) && token_double_pool(node->token))
+		return true;
 
 	pthread_mutex_lock(&multiparts->lock);
 	struct multipart *checked = find_checked_locked(multiparts, client);
@@ -347,7 +351,8 @@ static CK_RV open_parts(struct context *context, struct multipart *multipart)
 	do
 		rv = parts_begin(&multipart->parts, context->node->token, kind,
 		                 multipart->mechanism, multipart->key);
-	while (rv == CKR_SESSION_COUNT && take_session_from_check(multiparts, multipart->client));
+	while (rv == CKR_SESSION_COUNT &&
+	       make_room_beside_checks(context->node, multipart->client));
 	if (rv != CKR_OK) {
 		leave_place(multiparts);
 		return rv == CKR_SESSION_COUNT ? refuse_as_busy(context)

@@ -165,3 +165,25 @@ CK_RV new_seal_prove(struct new_seal *seal)
 		return rv;
 	return match == KEY_DIFFERS ? CKR_WRONG_RESULT : open_and_prove(seal);
 }
+
+CK_RV new_seal_compare_parts(const struct sealed_key *sealed)
+{
+	return prove_part(sealed, true);
+}
+
+CK_RV new_seal_confirm(const struct sealed_key *sealed, CK_OBJECT_HANDLE original)
+{
+	const Craton__Sealed *seal = sealed->object->sealed;
+	struct key_print print, expected = key_print_of_seal(sealed->object);
+	if (seal->kind == SEAL_VALUE)
+		return CKR_OK;
+
+	CK_RV rv = key_print_compute(sealed, original, &print);
+	if (rv == CKR_OK && seal->format == SEAL_OAEP)
+		rv = key_print_unseal(sealed, &expected);
+	if (rv == CKR_OK && key_prints_differ(&print, &expected))
+		rv = CKR_WRONG_RESULT;
+	if (rv == CKR_OK && seal->format == SEAL_KEY_WRAP_AND_OAEP)
+		rv = new_seal_compare_parts(sealed);
+	return rv;
+}

@@ -27,3 +27,11 @@ struct new_seal {
  * original and the seal is damaged. Any other refusal means that the token cannot open such a key.
  */
 CK_RV new_seal_prove(struct new_seal *seal);
+
+/* A cheaper check for a session key: returns CKR_WRONG_RESULT if the seal does not hold `original`.
+ * The key is wrapped again, and only a part that was made by RSA-OAEP is opened. */
+CK_RV new_seal_confirm(const struct sealed_key *sealed, CK_OBJECT_HANDLE original);
+
+/* Returns CKR_WRONG_RESULT if the two parts of a SEAL_KEY_WRAP_AND_OAEP seal hold different keys.
+ */
+CK_RV new_seal_compare_parts(const struct sealed_key *sealed);

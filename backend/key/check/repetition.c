@@ -1,6 +1,6 @@
 #include "backend/key/check/repetition.h"
 #include "backend/domain/domain_private.h"
-#include "backend/key/check/opening.h"
+#include "backend/key/check/new_seal.h"
 #include "backend/token/answer.h"
 #include "backend/key/seal_private.h"
 #include "common/messages/bytes.h"
@@ -83,6 +83,22 @@ static CK_RV take_print(struct domain *domain, const Craton__Object *object, str
 	return rv;
 }
 
+/* The print of a seal with two parts covers only the first. A stored key's proof covers both. */
+static CK_RV compare_parts(struct domain *domain, const Craton__Object *object)
+{
+	if (object->sealed->format != SEAL_KEY_WRAP_AND_OAEP || object_is_stored(object))
+		return CKR_OK;
+
+	struct sealed_key sealed = { .domain = domain, .object = object };
+	CK_RV rv = token_borrow(domain_token(domain), &sealed.session);
+	if (rv != CKR_OK)
+		return rv;
+
+	rv = new_seal_compare_parts(&sealed);
+	token_return(domain_token(domain), sealed.session, rv);
+	return rv;
+}
+
 static CK_RV make_again(struct repetition *repetition)
 {
 	craton__object__free_unpacked(repetition->object, NULL);
@@ -130,6 +146,8 @@ static CK_RV confirm_key(struct repetition *second, struct overlap *overlap, Cra
 {
 	struct repetition first = { .object = object };
 	CK_RV rv = take_print(second->domain, object, &first.print);
+	if (rv == CKR_OK)
+		rv = compare_parts(second->domain, object);
 	if (rv == CKR_OK)
 		rv = overlap_end(overlap, CK_INVALID_HANDLE);
 

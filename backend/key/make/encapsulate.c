@@ -85,6 +85,7 @@ static CK_RV make_sealed_secret(struct domain *domain, const void *input, enum k
 		return rv;
 
 	made_key_begin(&made, domain, object, keeping);
+	made.is_random = call->output != NULL;
 	rv = token_borrow_for(domain_token(domain),
 	                      &(struct token_need){ .generation = call->key->generation },
 	                      &made.session);

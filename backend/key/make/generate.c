@@ -105,6 +105,7 @@ CK_RV generate_key(struct domain *domain, const CK_MECHANISM *mechanism, Craton_
 	struct made_key key;
 	bool is_kept = !seal_is_lasting(object) && plan_is_sealed_as_used(&plan, object);
 	made_key_begin(&key, domain, object, is_kept ? KEEP_ITSELF : KEEP_COPY);
+	key.is_random = true;
 
 	struct generator_check check;
 	CK_RV rv = generator_check_init(&check, domain, mechanism, object, NULL, false);
@@ -206,6 +207,7 @@ static CK_RV generate_in_token(struct domain *domain, const CK_MECHANISM *mechan
 
 	const struct generated_pair generated = { public_object, &own };
 	made_key_begin(&pair.key, domain, private_object, KEEP_COPY);
+	pair.key.is_random = true;
 	pair.key.generated_pair = &generated;
 	if (object_is_stored(public_object))
 		pair.key.needs_proof = true;

@@ -140,34 +140,51 @@ static CK_RV prove_seal(struct made_key *key)
 	return answer_classify(rv) == ANSWER_CALL ? key->unopened_rv : rv;
 }
 
+static bool needs_check(const struct made_key *key)
+{
+	return key->needs_proof || (key->is_random && domain_checks_results(key->domain));
+}
+
+static CK_RV check_seal(struct made_key *key)
+{
+	if (key->needs_proof)
+		return prove_seal(key);
+	return new_seal_confirm(&(struct sealed_key){ key->domain, key->session, key->object },
+	                        key->handle);
+}
+
 struct mac_job {
 	const struct made_key *key;
 	uint8_t mac[SHA256_SIZE];
 };
 
+/* A session key with a wrong MAC fails loudly, so one computation is enough, and a second making
+ * repeats it. That cannot reproduce a seal that was made by RSA-OAEP. */
 static CK_RV compute_mac(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
 {
 	struct mac_job *job = context;
+	const struct made_key *key = job->key;
+	bool is_repeatable = key->way.format == SEAL_KEY_WRAP;
+	bool must_confirm = seal_is_lasting(key->object) ||
+	                    (!is_repeatable && domain_checks_results(key->domain));
 	*temporary = 0;
-	return seal_compute_mac(job->key->domain, session, job->key->object,
-	                        seal_is_lasting(job->key->object), job->mac);
+	return seal_compute_mac(key->domain, session, key->object, must_confirm, job->mac);
 }
 
-static CK_RV prove_beside_mac(struct made_key *key)
+static CK_RV check_beside_mac(struct made_key *key, struct mac_job *job)
 {
-	static struct job_timer timer;
-	struct mac_job job = { .key = key };
-	struct overlap computing = { .run = compute_mac, .context = &job, .timer = &timer };
+	static struct job_timer timers[2];
+	struct overlap computing = { .run = compute_mac,
+		                     .context = job,
+		                     .timer = &timers[key->needs_proof] };
 	overlap_begin(domain_background(key->domain), &computing);
 
-	CK_RV rv = prove_seal(key);
-	if (rv != CKR_OK) {
-		overlap_cancel(&computing);
-		return rv;
-	}
+	CK_RV rv = check_seal(key);
+	if (rv == CKR_OK)
+		return overlap_end(&computing, key->session);
 
-	rv = overlap_end(&computing, key->session);
-	return rv == CKR_OK ? seal_put_mac(job.mac, key->object) : rv;
+	overlap_cancel(&computing);
+	return rv;
 }
 
 static CK_RV seal_wrapped(struct made_key *key)
@@ -181,15 +198,19 @@ static CK_RV seal_wrapped(struct made_key *key)
 		rv = complete_check_value(key);
 	if (rv != CKR_OK)
 		return rv;
-	if (key->needs_proof)
-		return prove_beside_mac(key);
 
-	/* A session key with a wrong MAC fails loudly, so one computation is enough. */
-	uint8_t mac[SHA256_SIZE];
-	rv = seal_compute_mac(key->domain, key->session, key->object, false, mac);
+	struct mac_job job = { .key = key };
+	CK_OBJECT_HANDLE none;
+	if (needs_check(key))
+		rv = check_beside_mac(key, &job);
+	else
+		rv = compute_mac(&job, key->session, &none);
+
 	if (rv == CKR_OK)
-		rv = seal_put_mac(mac, key->object);
-	return rv == CKR_OK ? seal_check_curve(key->domain, key->session, key->object) : rv;
+		rv = seal_put_mac(job.mac, key->object);
+	if (rv != CKR_OK || key->needs_proof)
+		return rv;
+	return seal_check_curve(key->domain, key->session, key->object);
 }
 
 static CK_RV seal_made(struct made_key *key)
@@ -208,7 +229,7 @@ static CK_RV seal_made(struct made_key *key)
 	rv = seal_known_key(key->domain, key->session, key->handle, key->object);
 	if (rv == CKR_OK)
 		rv = complete_check_value(key);
-	return rv == CKR_OK && key->needs_proof ? prove_seal(key) : rv;
+	return rv == CKR_OK && needs_check(key) ? check_seal(key) : rv;
 }
 
 /* Finishes or cancels the copying of the key. Returns true if key->kept is to stay in the token for

@@ -52,6 +52,9 @@ struct made_key {
 	 * caller for the session half of a stored public key. */
 	bool needs_proof;
 
+	/* The caller sets this for a random key. No second making can confirm its seal. */
+	bool is_random;
+
 	/* The caller sets this for the private key of a generated pair. */
 	const struct generated_pair *generated_pair;
 

@@ -506,6 +506,8 @@ CK_RV parts_duplicate(struct parts *copy, const struct parts *parts, CK_MECHANIS
 	/* The session comes first, because the caller tries again with each part if there is none.
 	 */
 	CK_RV rv = copy->is_kept ? CKR_OK : begin_on_session(copy, TOKEN_HOLD_PARTS);
+	if (rv == CKR_SESSION_COUNT && token_double_pool(copy->token))
+		rv = begin_on_session(copy, TOKEN_HOLD_PARTS);
 	if (rv != CKR_OK)
 		return rv;
 

@@ -128,6 +128,23 @@ void pool_reset_locked(struct token *token)
 	leave_sessions_locked(token, token->module.info.ulMaxRwSessionCount);
 }
 
+bool token_double_pool(struct token *token)
+{
+	pthread_mutex_lock(&token->lock);
+	size_t doubled = (size_t)2 * TOKEN_SESSIONS_DEFAULT;
+	size_t size = doubled < token->size.most ? doubled : token->size.most;
+	bool is_larger = size > token->size.least;
+	if (is_larger) {
+		token->sessions_max = size;
+		token->size = pool_size_make(size, token->size.most);
+		if (token->lease_count < size)
+			token->lease_count = size;
+		announce_free_locked(token);
+	}
+	pthread_mutex_unlock(&token->lock);
+	return is_larger;
+}
+
 /* Returns true if the entry lies beyond the pool's configured size. */
 static bool is_further(const struct token *token, const struct pool_entry *lease)
 {

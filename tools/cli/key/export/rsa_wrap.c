@@ -28,7 +28,9 @@ static enum err encrypt_in_slot(const struct rsa_wrap_request *request, CK_OBJEC
 {
 	CK_RV rv = recipient_wrap_key(request->recipient, request->session, request->hash, key,
 	                              out);
-	if (rv == CKR_OK || other_token_is_failure(rv))
+
+	/* A recipient's key whose seal a token has damaged is no reason to expose the key. */
+	if (rv == CKR_OK || rv == CKR_WRAPPING_KEY_HANDLE_INVALID || other_token_is_failure(rv))
 		return key_explain(rv, complaint, "the slot cannot wrap with RSA-OAEP");
 
 	return complain(
