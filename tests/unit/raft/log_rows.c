@@ -125,8 +125,8 @@ static void trimmed_entries_leave_no_bytes_in_the_file(void)
 
 	snprintf(path, sizeof path, "%s/log.db", live.path);
 	struct bytes_of file = scratch_read(path);
-	CU_ASSERT_PTR_NOT_NULL(memmem(file.data, file.size, kept, strlen(kept)));
-	CU_ASSERT_PTR_NULL(memmem(file.data, file.size, trimmed, strlen(trimmed)));
+	CU_ASSERT(file.data && memmem(file.data, file.size, kept, strlen(kept)));
+	CU_ASSERT(file.data && !memmem(file.data, file.size, trimmed, strlen(trimmed)));
 	free(file.data);
 	finish();
 }
