@@ -76,7 +76,8 @@ def measure_fast_token(layers: Layers, rounds: int) -> tuple[list[list[str]], st
     nodes.destroy()
 
     verdict = f"the goal is {VERIFICATION_GOAL} ×" + ", which is missed" * (ecdsa["cost"] > VERIFICATION_GOAL)
-    return rows, f"Pinned, the check of an ECDSA signature adds {tables.ratio(ecdsa['cost'])} OpenSSL's verification of {tables.duration(ecdsa['verification'])}; {verdict}."
+    cost = f"{tables.ratio(ecdsa['cost'])} OpenSSL's verification of {tables.duration(ecdsa['verification'])}"
+    return rows, f"Pinned, the check of an ECDSA signature adds {cost}; {verdict}."
 
 
 def measure_slow_token(layers: Layers, rounds: int) -> tuple[list[list[str]], str]:
