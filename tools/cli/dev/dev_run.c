@@ -20,7 +20,9 @@
 #define SURVEY_TEXT "the survey " /* in the reason of a node that waits for it */
 #define LOOK_EVERY_MS 20
 #define FULL_BELOW (1 << 20) /* free bytes */
-#define FAILURES_MAX 3       /* of a node that ends again and again: it will not serve */
+
+/* The command stops waiting for a node that has failed this many times. */
+#define FAILURES_MAX 3
 
 enum err dev_launch(const struct dev *dev, const struct dev_programs *programs,
                     struct complaint *complaint)

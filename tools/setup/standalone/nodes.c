@@ -157,8 +157,8 @@ enum err standalone_await_leftovers(struct standalone *server)
 	return err;
 }
 
-/* Returns a node that cannot write to its disk if no node serves, and else NULL. Waiting for a
- * majority is then in vain, because all nodes share that disk. */
+/* Returns a node that cannot write to its disk if no node serves, and else NULL. No majority can
+ * form then, because all nodes share that disk. */
 static const struct standalone_node *find_blocking_node(const struct standalone *server,
                                                         struct complaint *reason)
 {
