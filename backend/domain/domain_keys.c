@@ -354,9 +354,9 @@ enum err domain_keys_keep(const struct module *module, CK_SESSION_HANDLE session
 
 /* ---- Names of the protection levels */
 
-static const char *const level_names[DOMAIN_LEVEL_COUNT] = {
-	[DOMAIN_USER] = "user", [DOMAIN_ADOPTED] = "adopted", [DOMAIN_TRUSTED] = "trusted"
-};
+static const char *const level_names[DOMAIN_LEVEL_COUNT] = { [DOMAIN_USER] = "user",
+	                                                     [DOMAIN_ADOPTED] = "adopted",
+	                                                     [DOMAIN_TRUSTED] = "trusted" };
 
 const char *domain_level_name(enum domain_level level)
 {

@@ -28,9 +28,9 @@ static struct domain_label format_label(enum domain_level level, unsigned number
 struct domain_label domain_key_label(enum domain_level level, unsigned number,
                                      enum domain_key which)
 {
-	static const char *const names[DOMAIN_KEY_COUNT] = {
-		[DOMAIN_CLOSED] = "closed", [DOMAIN_OPEN] = "open", [DOMAIN_MAC] = "mac"
-	};
+	static const char *const names[DOMAIN_KEY_COUNT] = { [DOMAIN_CLOSED] = "closed",
+		                                             [DOMAIN_OPEN] = "open",
+		                                             [DOMAIN_MAC] = "mac" };
 	return format_label(level, number, names[which]);
 }
 

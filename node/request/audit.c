@@ -9,9 +9,9 @@
 #define REFUSALS_MAX 20 /* the most log lines a second about one client's refusals */
 #define QUOTAS 64       /* clients whose names have the same hash share a quota */
 
-const char *const audit_result_names[] = {
-	[AUDIT_OK] = "ok", [AUDIT_REFUSED] = "refused", [AUDIT_UNKNOWN] = "unknown"
-};
+const char *const audit_result_names[] = { [AUDIT_OK] = "ok",
+	                                   [AUDIT_REFUSED] = "refused",
+	                                   [AUDIT_UNKNOWN] = "unknown" };
 
 /* Returns true if a log line about a refused request fits into the client's quota for this second.
  * The quota is needed because any client can cause refusals at any rate. Each client has its own,

@@ -16,9 +16,9 @@
 	{ section, key, type, offsetof(struct kmip_settings, field), preset, __VA_ARGS__ }
 
 static const char *const key_choices[] = { [false] = "readable", [true] = "closed", NULL };
-static const char *const suite_choices[] = {
-	[KMIP_SUITES_MODERN] = "modern", [KMIP_SUITES_LEGACY] = "legacy", NULL
-};
+static const char *const suite_choices[] = { [KMIP_SUITES_MODERN] = "modern",
+	                                     [KMIP_SUITES_LEGACY] = "legacy",
+	                                     NULL };
 
 static const struct config_key keys[] = {
 	ROW("server", "listen", CONFIG_WORD, listen_text, "127.0.0.1:5696",

@@ -56,9 +56,9 @@ static bool is_galera_server(void)
 
 void server_log(enum server_severity severity, const char *format, ...)
 {
-	static const unsigned long flags[] = {
-		[SERVER_NOTE] = ME_NOTE, [SERVER_WARNING] = ME_WARNING, [SERVER_ERROR] = 0
-	};
+	static const unsigned long flags[] = { [SERVER_NOTE] = ME_NOTE,
+		                               [SERVER_WARNING] = ME_WARNING,
+		                               [SERVER_ERROR] = 0 };
 	char text[512];
 	va_list arguments;
 	va_start(arguments, format);

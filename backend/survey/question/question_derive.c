@@ -111,7 +111,10 @@ static bool run_sp800_108(const struct question_input *input, const struct fixed
 
 static bool hash_key(CK_MECHANISM_TYPE type, const struct fixed_key *key, struct blob *out)
 {
-#define HASHES(hash) { CKM_##hash##_KEY_DERIVATION, CKM_##hash }
+#define HASHES(hash) \
+	{ \
+		CKM_##hash##_KEY_DERIVATION, CKM_##hash \
+	}
 	static const CK_MECHANISM_TYPE hashes[][2] = {
 		HASHES(MD5),        { CKM_SHA1_KEY_DERIVATION, CKM_SHA_1 },
 		HASHES(SHA224),     HASHES(SHA256),

@@ -10,9 +10,9 @@
 #include <strings.h>
 #include <unistd.h>
 
-const char *const crypto_policy_names[] = {
-	[CRYPTO_POLICY_OWN] = "own", [CRYPTO_POLICY_HOST] = "host", NULL
-};
+const char *const crypto_policy_names[] = { [CRYPTO_POLICY_OWN] = "own",
+	                                    [CRYPTO_POLICY_HOST] = "host",
+	                                    NULL };
 
 static const char *const modules[] = { "providers", "alg_section", "random", NULL };
 static const char *const providers[] = { "fips", "base", "default", "legacy", "null", NULL };

@@ -170,11 +170,11 @@ static size_t draw_block_input_size(struct call *call)
 static enum verdict compute_block_mode(struct call *call, bool encrypts, const struct blob *in,
                                        struct blob *out)
 {
-	static const char *const names[] = {
-		[MODE_ECB] = "ECB",     [MODE_CBC] = "CBC",    [MODE_CTR] = "CTR",
-		[MODE_CTS] = "CBC-CTS", [MODE_OFB] = "OFB",    [MODE_CFB1] = "CFB1",
-		[MODE_CFB8] = "CFB8",   [MODE_CFB128] = "CFB", [MODE_XTS] = "XTS"
-	};
+	static const char *const names[] = { [MODE_ECB] = "ECB",   [MODE_CBC] = "CBC",
+		                             [MODE_CTR] = "CTR",   [MODE_CTS] = "CBC-CTS",
+		                             [MODE_OFB] = "OFB",   [MODE_CFB1] = "CFB1",
+		                             [MODE_CFB8] = "CFB8", [MODE_CFB128] = "CFB",
+		                             [MODE_XTS] = "XTS" };
 	int mode = call->subject->mode;
 	if (mode == MODE_CBC_PAD)
 		return judge_done(run_padded(call->key, "CBC", call->iv.data,

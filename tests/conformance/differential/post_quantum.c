@@ -54,9 +54,9 @@ const struct family ml_dsa_digest_family = { .rounds = 20, .draw = draw_digest_s
  * (FIPS 203, 6.3). */
 static void draw_kem(struct call *call)
 {
-	static const size_t ciphertext_sizes[] = {
-		[CKP_ML_KEM_512] = 768, [CKP_ML_KEM_768] = 1088, [CKP_ML_KEM_1024] = 1568
-	};
+	static const size_t ciphertext_sizes[] = { [CKP_ML_KEM_512] = 768,
+		                                   [CKP_ML_KEM_768] = 1088,
+		                                   [CKP_ML_KEM_1024] = 1568 };
 	if (!call->key)
 		call->key = key_get_pair((enum pair_name)DRAW(ML_KEM_768, ML_KEM_512, ML_KEM_1024));
 	call->made = (struct key){ .type = DRAW(CKK_GENERIC_SECRET, CKK_AES) };

@@ -12,9 +12,8 @@ static void hex_is_written_in_both_cases(void)
 
 static void hex_format_leaves_out_bytes_beyond_its_limit(void)
 {
-	const uint8_t bytes[HEX_BYTES_MAX + 1] = {
-		[HEX_BYTES_MAX - 1] = 0xab, [HEX_BYTES_MAX] = 0xcd
-	};
+	const uint8_t bytes[HEX_BYTES_MAX + 1] = { [HEX_BYTES_MAX - 1] = 0xab,
+		                                   [HEX_BYTES_MAX] = 0xcd };
 	struct hex_text hex = hex_format(bytes, sizeof bytes);
 	CU_ASSERT_STRING_EQUAL(hex.text + sizeof hex.text - 5, "00ab");
 }

@@ -31,9 +31,9 @@ const struct line_field line_fields[LINE_FIELD_COUNT] = {
 	FIELD("hash", hash, FIELD_HASH, true),
 };
 
-const char *const line_type_names[LINE_NONE] = {
-	[LINE_RECORD] = "record", [LINE_GAP] = "gap", [LINE_FORK] = "fork"
-};
+const char *const line_type_names[LINE_NONE] = { [LINE_RECORD] = "record",
+	                                         [LINE_GAP] = "gap",
+	                                         [LINE_FORK] = "fork" };
 
 #define FORMATTED_SIZE (2 * AUDIT_KEY_ID_SIZE_MAX + 1)
 

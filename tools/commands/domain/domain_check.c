@@ -191,9 +191,9 @@ static void show_names(const char *title, const char *const names[], size_t coun
 
 static void show_levels(const struct requirements_report *report)
 {
-	static const char *const words[] = {
-		[FINDING_MET] = "yes", [FINDING_MISSED] = "no", [FINDING_UNKNOWN] = "unknown"
-	};
+	static const char *const words[] = { [FINDING_MET] = "yes",
+		                             [FINDING_MISSED] = "no",
+		                             [FINDING_UNKNOWN] = "unknown" };
 	printf("levels:   ");
 	for (int level = DOMAIN_LEVEL_COUNT - 1; level >= 0; level--)
 		printf("%s %s%s", domain_level_name((enum domain_level)level),
