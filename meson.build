@@ -1,23 +1,33 @@
 project('craton', 'c',
   version: '0.6.0',
   license: 'Apache-2.0',
-  meson_version: '>= 1.0',
+  meson_version: '>= 1.4',
   default_options: [
-    # C23, by the name that Debian 12's meson and gcc know
-    'c_std=gnu2x',
+    'c_std=gnu23',
     'warning_level=2', 'werror=true', 'buildtype=debugoptimized',
     # asserts guard what only we could break: they stay on in release builds
     'b_ndebug=false',
   ])
 
 cc = meson.get_compiler('c')
-add_project_arguments(cc.get_supported_arguments(
-  '-Wconversion', '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wvla',
-  '-fvisibility=hidden', '-D_GNU_SOURCE', '-D_FORTIFY_SOURCE=2', '-fstack-protector-strong'),
-  language: 'c')
-# Without this option, gcc 15 and later clear only a union's first member for `{ 0 }`, and the other members keep old bytes of the stack.
-add_project_arguments(cc.get_supported_arguments('-fzero-init-padding-bits=all'), language: 'c')
-# The packages of debug symbols need a build id, and not every gcc adds one by itself.
+least_version = { 'gcc': '16', 'clang': '22' }.get(cc.get_id(), '')
+if least_version == '' or cc.version().version_compare('< ' + least_version)
+  error('GCC 16 or clang 22 is needed, but the compiler is @0@ @1@. '.format(cc.get_id(), cc.version()) +
+    'On Debian 12 and 13, scripts/build installs clang 22 and uses it. Elsewhere, name a newer compiler in CC, and use a new build folder.')
+endif
+
+add_project_arguments('-Wconversion', '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wvla', '-fvisibility=hidden', '-D_GNU_SOURCE', language: 'c')
+# Without this option, gcc clears only a union's first member for `{ 0 }`, and the other members keep old bytes of the stack.
+if cc.get_id() == 'gcc'
+  add_project_arguments('-fzero-init-padding-bits=all', language: 'c')
+endif
+
+# Hardening, in every build type. A distribution's own flags may define another level of _FORTIFY_SOURCE.
+control_flow_protection = { 'x86_64': ['-fcf-protection=full'], 'aarch64': ['-mbranch-protection=standard'] }.get(host_machine.cpu_family(), [])
+add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=3', '-fstack-protector-strong', '-fstack-clash-protection', '-fstrict-flex-arrays=3',
+  control_flow_protection, language: 'c')
+add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'c')
+# The packages of debug symbols need a build id, and not every compiler adds one by itself.
 add_project_link_arguments('-Wl,--build-id', language: 'c')
 add_project_arguments('-DCRATON_VERSION="@0@"'.format(meson.project_version()), language: 'c')
 version_numbers = ['-DCRATON_MAJOR=' + meson.project_version().split('.')[0], '-DCRATON_MINOR=' + meson.project_version().split('.')[1]]
@@ -82,8 +92,7 @@ craton_kmip = executable('craton-kmip', 'tools/kmip/main.c', dependencies: kmip_
 # What an application loads. It stays mapped once loaded (nodelete): an application may call dlclose without
 # C_Finalize while another of its threads, or the one that probes lost members, is inside. Its function lists hold its own
 # functions (Bsymbolic), whatever else in the process has the same names.
-pkcs11_link_args = ['-Wl,--version-script=' + meson.project_source_root() / 'pkcs11/craton-pkcs11.map', '-Wl,-Bsymbolic-functions', '-Wl,-z,nodelete',
-  '-Wl,-z,relro,-z,now']
+pkcs11_link_args = ['-Wl,--version-script=' + meson.project_source_root() / 'pkcs11/craton-pkcs11.map', '-Wl,-Bsymbolic-functions', '-Wl,-z,nodelete']
 # pkcs11/allocator.c
 foreach function : ['strdup', 'strndup', 'reallocarray', 'asprintf', '__asprintf_chk', 'protobuf_c_message_unpack', 'protobuf_c_message_free_unpacked']
   pkcs11_link_args += '-Wl,--wrap=' + function

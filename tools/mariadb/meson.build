@@ -18,7 +18,7 @@ mariadb_plugin = shared_module('craton', 'key_service.c', 'master_key.c', 'plugi
   c_args: ['-isystem', mariadb_headers, '-DMYSQL_DYNAMIC_PLUGIN',
     '-DCRATON_MODULE_PATH="@0@"'.format(get_option('prefix') / 'lib/craton/libcraton-pkcs11.so')],
   dependencies: [mariadb_keys_dep, p11kit_header, systemd, threads, cc.find_library('dl'), cc.find_library('mysqlservices', static: true)],
-  link_args: '-Wl,-z,relro,-z,now', install: true, install_dir: 'lib/mysql/plugin')
+  install: true, install_dir: 'lib/mysql/plugin')
 install_data('craton-mariadb-setup', install_dir: get_option('sbindir'))
 install_data('mariadb.cnf', install_dir: get_option('datadir') / 'craton-mariadb')
 install_man('craton-mariadb-setup.8')
