@@ -10,6 +10,10 @@
 /* The highest level (format version) that this program can read and write. */
 #define LEVEL_KNOWN 7
 
+/* The level of the previous release, which is the lowest at which a node serves, and the lowest
+ * that a peer's program must know. */
+#define LEVEL_FLOOR 6
+
 /* ---- Features of release 0.2.0 */
 
 /* From this cluster level (format version) on, the cluster records the time of its last backup. */
