@@ -89,8 +89,8 @@ static enum err save_or_complain(const struct last_run *last_run, struct complai
 {
 	enum err err = save(last_run);
 	if (err != ERR_OK)
-		complain(complaint, err, "%s cannot be written: %s", last_run->path.text,
-		         strerror(errno));
+		complaint_set(complaint, "%s cannot be written: %s", last_run->path.text,
+		              strerror(errno));
 	return err;
 }
 
@@ -137,8 +137,8 @@ static enum err load(struct last_run *last_run, struct complaint *complaint)
 	} else if (err == ERR_NOT_FOUND) {
 		err = ERR_OK;
 	} else {
-		complain(complaint, err, "%s cannot be read: %s", last_run->path.text,
-		         strerror(errno));
+		complaint_set(complaint, "%s cannot be read: %s", last_run->path.text,
+		              strerror(errno));
 	}
 
 	buf_finish(&text);

@@ -366,7 +366,7 @@ static void leave_in_order(struct consensus *c, deadline_ms deadline)
 	enum err err = hand_over(c, deadline);
 	bool has_failed = err == ERR_REFUSED || err == ERR_TIMEOUT;
 	if (return_lease(c, deadline) == ERR_BUSY && !has_failed && hand_over(c, deadline) == ERR_OK)
-		return_lease(c, deadline);
+		(void)return_lease(c, deadline); /* a lease that is not returned expires */
 }
 
 void consensus_stop(struct consensus *c, deadline_ms deadline)

@@ -233,7 +233,7 @@ static enum err ask(struct consensus *c, enum ask what, uint64_t id, const struc
 		withdraw_barrier(c, waiter.ticket);
 	waiter_leave(c);
 	if (err == ERR_TIMEOUT && complaint && !complaint->text[0])
-		complain(complaint, err, "the operation timed out; it may still take effect");
+		complaint_set(complaint, "the operation timed out; it may still take effect");
 	if (index)
 		*index = waiter.index;
 	return err;

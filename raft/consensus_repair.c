@@ -39,7 +39,7 @@ static enum err check_contents(struct consensus *c, const char *path,
 	if (err == ERR_OK) {
 		err = check(context, plain, meta->index, &what);
 		if (err != ERR_OK)
-			complain(complaint, err, "%s: %s", path, what.text);
+			complaint_set(complaint, "%s: %s", path, what.text);
 	}
 
 	file_remove(plain);
@@ -99,7 +99,8 @@ void consensus_renew_snapshot(struct consensus *c, deadline_ms deadline)
 	snapshots_get_newest(c->snapshots, &meta);
 
 	if (c->applied > meta.index)
-		consensus_snapshot(c, deadline, NULL);
+		/* The caller checks the snapshot again. */
+		(void)consensus_snapshot(c, deadline, NULL);
 	else
 		consensus_task(c, TASK_REWRITE, NULL, NULL, NULL);
 }

@@ -23,7 +23,8 @@ static void run_taken(struct consensus *c, struct driver *driver, struct moment 
 	struct taken_event *taken = (struct taken_event *)event;
 	(void)c;
 	if (driver)
-		driver_snapshot_taken(driver, now, taken->err, taken->index, taken->path);
+		/* Its error comes back from driver_settle. */
+		(void)driver_snapshot_taken(driver, now, taken->err, taken->index, taken->path);
 	else
 		file_remove(taken->path);
 	free(taken);

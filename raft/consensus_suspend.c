@@ -22,7 +22,7 @@ static void keep_first_reason(struct consensus *c, const char *reason)
 {
 	pthread_mutex_lock(&c->waiter_lock);
 	if (!*c->write_failure.text)
-		complain(&c->write_failure, ERR_IO, "%s", reason);
+		complaint_set(&c->write_failure, "%s", reason);
 	pthread_mutex_unlock(&c->waiter_lock);
 }
 

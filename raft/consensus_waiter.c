@@ -157,7 +157,7 @@ static void tell_list_locked(struct waiter *waiter, enum err err, const char *wh
 {
 	for (; waiter; waiter = waiter->next) {
 		if (!waiter->done)
-			complain(waiter->complaint, err, "%s", why);
+			complaint_set(waiter->complaint, "%s", why);
 		waiter_tell_locked(waiter, err, 0);
 	}
 }

@@ -124,7 +124,7 @@ static void run_written(struct consensus *c, struct driver *driver, struct momen
 	}
 	while (job) {
 		struct log_job *next = job->next;
-		driver_written(driver, now, job); /* its error comes back from driver_settle */
+		(void)driver_written(driver, now, job); /* its error comes back from driver_settle */
 		job = next;
 	}
 }
@@ -153,7 +153,7 @@ static void deliver(struct driver *driver, struct moment now, struct arrival *ar
 	while (arrival) {
 		struct arrival *next = arrival->next;
 		if (driver && !deferral_owns(&arrival->message))
-			driver_receive(driver, now, &arrival->message); /* its error comes back from driver_settle */
+			(void)driver_receive(driver, now, &arrival->message); /* its error comes back from driver_settle */
 		if (arrival->message.kind == MESSAGE_INSTALL)
 			file_remove(arrival->message.install.file); /* NULL if the driver took it */
 		message_release(&arrival->message);
@@ -226,7 +226,7 @@ static void run_connected(struct consensus *c, struct driver *driver, struct mom
 	free(event);
 	(void)c;
 	if (driver)
-		connected.tell(driver, now, connected.id); /* its error comes back from driver_settle */
+		(void)connected.tell(driver, now, connected.id); /* its error comes back from driver_settle */
 }
 
 static void post_connected(struct consensus *c, uint64_t id, enum err (*tell)(struct driver *driver, struct moment now, uint64_t id))

@@ -47,10 +47,11 @@ static enum err restore_snapshot(const struct refounding_files *opened,
 		struct path path = snapshots_path(opened->snapshots, meta->index, meta->term);
 		err = ops->restore(machine, plain, meta->index);
 		if (err == ERR_DAMAGED)
-			complain_of_damage(complaint, path.text, "its contents are damaged");
+			/* Only the text is needed. */
+			(void)complain_of_damage(complaint, path.text, "its contents are damaged");
 		else if (err != ERR_OK)
-			complain(complaint, err, "%s cannot be restored (%s)", path.text,
-			         err_name(err));
+			complaint_set(complaint, "%s cannot be restored (%s)", path.text,
+			              err_name(err));
 	}
 	file_remove(plain);
 	return err;
@@ -212,8 +213,8 @@ static enum err take_snapshot(const struct refounding_files *opened, const char 
 	if (err == ERR_OK && index != meta->index)
 		err = ERR_BEHIND;
 	if (err != ERR_OK)
-		complain(complaint, err, "no snapshot can be made in %s (%s): is the disk full?",
-		         folder, err_name(err));
+		complaint_set(complaint, "no snapshot can be made in %s (%s): is the disk full?",
+		              folder, err_name(err));
 	if (err == ERR_OK)
 		err = snapshots_wrap(opened->snapshots, meta, plain, wrapped, complaint);
 	if (err == ERR_OK)

@@ -61,7 +61,7 @@ void directory_close_writer(struct directory *directory)
 	checkpoint_destroy(directory->checkpoint);
 	directory->checkpoint = NULL;
 	if (directory->in_batch)
-		database_do(&directory->writer, ROLLBACK);
+		(void)database_do(&directory->writer, ROLLBACK); /* closing rolls back too */
 	directory->in_batch = false;
 	database_close(&directory->writer);
 	news_finish(&directory->news);

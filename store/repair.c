@@ -20,7 +20,7 @@ bool directory_is_damaged(struct directory *directory, struct complaint *what)
 		return false;
 
 	if (what)
-		complain(what, ERR_DAMAGED, "%s %s", directory->path, damage.text);
+		complaint_set(what, "%s %s", directory->path, damage.text);
 	return true;
 }
 
@@ -98,8 +98,8 @@ enum err directory_check(struct directory *directory, const struct check_pace *p
 	if (directory_is_damaged(directory, complaint))
 		err = ERR_DAMAGED;
 	else if (err != ERR_OK)
-		complain(complaint, err, "the check of %s was not finished (%s)", directory->path,
-		         err_name(err));
+		complaint_set(complaint, "the check of %s was not finished (%s)", directory->path,
+		              err_name(err));
 
 	readers_close_own(directory->readers, &reader);
 	return err;

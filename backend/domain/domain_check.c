@@ -47,7 +47,7 @@ static struct domain_check begin_check(const struct module *module, CK_SESSION_H
 static void note_lack(struct domain_check *check, const char *what)
 {
 	if (!*check->lack.text)
-		complain(&check->lack, ERR_CONFIG, "%s", what);
+		complaint_set(&check->lack, "%s", what);
 }
 
 static void destroy(const struct domain_check *check, CK_OBJECT_HANDLE object)
@@ -60,8 +60,8 @@ static void destroy(const struct domain_check *check, CK_OBJECT_HANDLE object)
  * write `return fail(...)`. */
 static bool fail(struct domain_check *check, enum domain_key which, const char *what, CK_RV rv)
 {
-	complain(&check->failure, ERR_CONFIG, "its key \"%s\" %s",
-	         domain_key_label(check->keys->level, check->keys->number, which).text, what);
+	complaint_set(&check->failure, "its key \"%s\" %s",
+	              domain_key_label(check->keys->level, check->keys->number, which).text, what);
 	check->rv = rv;
 	return false;
 }
@@ -265,10 +265,11 @@ static void check_attributes(struct domain_check *check, enum domain_key which)
 		if (is_promised &&
 		    is_told_as(check, check->keys->key[which], facts[i].type, !wanted) &&
 		    !*check->lack.text)
-			complain(&check->lack, ERR_CONFIG, "its key \"%s\" is %s%s",
-			         domain_key_label(check->keys->level, check->keys->number, which)
-			                 .text,
-			         wanted ? "not " : "", facts[i].name);
+			complaint_set(
+				&check->lack, "its key \"%s\" is %s%s",
+				domain_key_label(check->keys->level, check->keys->number, which)
+					.text,
+				wanted ? "not " : "", facts[i].name);
 	}
 }
 
@@ -333,8 +334,9 @@ static void try_change(struct domain_check *check, CK_OBJECT_HANDLE key, CK_ATTR
 	const char *function = key_try_change(
 		&(struct trial_session){ check->module, check->session }, key, type, value);
 	if (function && !*check->lack.text)
-		complain(&check->lack, ERR_CONFIG,
-		         "%s gives its domain keys uses that they were made without", function);
+		complaint_set(&check->lack,
+		              "%s gives its domain keys uses that they were made without",
+		              function);
 }
 
 static void try_key(struct domain_check *check, enum domain_key which)

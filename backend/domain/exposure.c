@@ -148,8 +148,8 @@ static void try_uses(const struct exposure_trial *it, const struct searched_key 
 			continue;
 		if (key_is_told_as(&it->session, key->handle, uses[i].type, true) ||
 		    key_try_change(&it->session, key->handle, uses[i].type, true))
-			complain(choose_place(it, key->is_pair_half), ERR_CONFIG,
-			         "its key \"%s\" has or can get %s", key->name, uses[i].name);
+			complaint_set(choose_place(it, key->is_pair_half),
+			              "its key \"%s\" has or can get %s", key->name, uses[i].name);
 	}
 }
 
@@ -159,13 +159,11 @@ static void try_oracles(const struct exposure_trial *it, const struct searched_k
 {
 	struct complaint *place = choose_place(it, key->is_pair_half);
 	if (key->type == CKK_RSA && key_unwraps_without_oaep(&it->session, key->handle))
-		complain(place, ERR_CONFIG, "its key \"%s\" unwraps by RSA without OAEP",
-		         key->name);
+		complaint_set(place, "its key \"%s\" unwraps by RSA without OAEP", key->name);
 
 	bool is_closed_key = key->handle == it->search->keys->key[DOMAIN_CLOSED];
 	if (is_closed_key && key_unwraps_by_plain_mode(&it->session, key->handle, it->sample))
-		complain(place, ERR_CONFIG, "its key \"%s\" unwraps by AES-ECB or AES-CBC",
-		         key->name);
+		complaint_set(place, "its key \"%s\" unwraps by AES-ECB or AES-CBC", key->name);
 }
 
 /* Reports a token that lets CKA_SENSITIVE or CKA_WRAP_WITH_TRUSTED be switched off, which the
@@ -177,8 +175,8 @@ static void try_opening_sample(const struct exposure_trial *it)
 	if (!function)
 		function = key_try_change(&it->session, it->sample, CKA_WRAP_WITH_TRUSTED, false);
 	if (function)
-		complain(choose_place(it, false), ERR_CONFIG,
-		         "its %s takes the protection off a closed key", function);
+		complaint_set(choose_place(it, false),
+		              "its %s takes the protection off a closed key", function);
 }
 
 /* ---- Testing the keys that can wrap */
@@ -194,9 +192,9 @@ static bool try_target(const struct exposure_trial *it, const struct searched_ke
 	bool is_by_pair = wrapping->is_pair_half ||
 	                  (wrapping->is_domain_key && target->is_pair_half);
 	if (result == WRAP_DONE)
-		complain(choose_place(it, is_by_pair), ERR_CONFIG,
-		         "its key \"%s\" wraps the domain key \"%s\"", wrapping->name,
-		         target->name);
+		complaint_set(choose_place(it, is_by_pair),
+		              "its key \"%s\" wraps the domain key \"%s\"", wrapping->name,
+		              target->name);
 	return result != WRAP_NOT_JUDGED;
 }
 
@@ -214,11 +212,11 @@ static CK_RV try_wrapping_key(struct exposure_trial *it, CK_OBJECT_HANDLE handle
 	if (key.is_domain_key || key.is_of_other_domain)
 		return CKR_OK;
 	if (key_try_wrap(&it->session, handle, key.type, is_trusted, it->sample) == WRAP_DONE)
-		complain(choose_place(it, false), ERR_CONFIG, "its key \"%s\" wraps closed keys",
-		         key.name);
+		complaint_set(choose_place(it, false), "its key \"%s\" wraps closed keys",
+		              key.name);
 	else if (is_trusted && !is_judged)
-		complain(
-			choose_place(it, false), ERR_CONFIG,
+		complaint_set(
+			choose_place(it, false),
 			"its key \"%s\" is trusted, and wraps by a mechanism that cannot be tested",
 			key.name);
 	return CKR_OK;
@@ -234,8 +232,9 @@ static CK_RV judge_trusted_key(struct exposure_trial *it, CK_OBJECT_HANDLE handl
 		return CKR_OK;
 
 	struct searched_key key = describe_key(it, handle);
-	complain(choose_place(it, key.is_pair_half), ERR_CONFIG,
-	         "its key \"%s\" is trusted and modifiable, so it can be made to wrap", key.name);
+	complaint_set(choose_place(it, key.is_pair_half),
+	              "its key \"%s\" is trusted and modifiable, so it can be made to wrap",
+	              key.name);
 	return CKR_OK;
 }
 

@@ -39,10 +39,11 @@ static void store_record(const struct ceremony *ceremony, struct complaint *lack
 		                 &found);
 
 	if (rv != CKR_OK)
-		module_complain(&ceremony->module, lack, "it can't store the node's records", rv);
+		/* Only the text is needed. */
+		(void)module_complain(&ceremony->module, lack, "it can't store the node's records",
+		                      rv);
 	else if (!id_equal(&found.id, &written.id))
-		complain(lack, ERR_CONFIG,
-		         "it does not return the node's records as they were stored");
+		complaint_set(lack, "it does not return the node's records as they were stored");
 }
 
 enum err ceremony_try_storage(const struct ceremony *ceremony, struct complaint *lack,

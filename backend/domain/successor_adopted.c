@@ -203,7 +203,7 @@ static enum err refuse_lost_trust(const struct key_comparison *it)
 	/* The tests above ran as if the keys had protection level trusted, so the message in `lack`
 	 * uses that level's labels. Run them again with the keys' real level, to get a message with
 	 * the real labels. */
-	judge_keys(it, it->next, true, &lack);
+	(void)judge_keys(it, it->next, true, &lack); /* only the text is needed */
 	return complain(it->complaint, ERR_CONFIG,
 	                "the token protects the new keys less than the old ones: %s. Create them "
 	                "again as described under \"Adopting keys\" in protection.md",

@@ -63,7 +63,7 @@ static enum login_outcome send_again(const struct child_login *login, const stru
 	if (login->is_per_session) {
 		verdict = module_try_pin(module, session, login->pin, rv, &why);
 	} else {
-		token_log_in(&sent, NULL);
+		(void)token_log_in(&sent, NULL); /* the verdict is in login.rv */
 		bool is_shared = sent.rv == CKR_OK && sent.outcome == PIN_OUTCOME_UNJUDGED;
 		*rv = is_shared ? CKR_USER_ALREADY_LOGGED_IN : sent.rv;
 	}

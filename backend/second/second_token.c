@@ -81,7 +81,7 @@ static bool end_generation_locked(struct second_token *token, uint64_t generatio
 	if (channel_pool_check(&token->pool, generation) != CKR_OK)
 		return false;
 
-	complain(&token->trouble, ERR_TOKEN, "%s", why);
+	complaint_set(&token->trouble, "%s", why);
 	channel_pool_close(&token->pool);
 	return true;
 }
@@ -263,7 +263,7 @@ static struct second_token *start_token(const struct second_token_config *config
 	channel_pool_init(&token->pool, config->answer_limit_ms);
 	pthread_mutex_init(&token->lock, NULL);
 	pthread_cond_init(&token->changed, NULL);
-	complain(&token->trouble, ERR_NOT_YET, "the second token is being opened");
+	complaint_set(&token->trouble, "the second token is being opened");
 
 	if (copy_config(token, config))
 		token->has_thread = pthread_create(&token->thread, NULL, keep_token_open, token) ==
@@ -293,7 +293,7 @@ enum err second_token_open(const struct second_token_config *config, struct seco
 		pthread_cond_wait(&token->changed, &token->lock);
 	enum err err = token->attempt_err;
 	if (err != ERR_OK)
-		complain(complaint, err, "%s", token->trouble.text);
+		complaint_set(complaint, "%s", token->trouble.text);
 	pthread_mutex_unlock(&token->lock);
 
 	if (err == ERR_OK)
@@ -315,7 +315,7 @@ void second_token_stop(struct second_token *token)
 
 	pthread_mutex_lock(&token->lock);
 	token->is_stopping = true;
-	complain(&token->trouble, ERR_CLOSED, "the node is stopping");
+	complaint_set(&token->trouble, "the node is stopping");
 	channel_pool_close(&token->pool);
 	pthread_cond_broadcast(&token->changed);
 	pthread_mutex_unlock(&token->lock);

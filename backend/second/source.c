@@ -34,8 +34,8 @@ const char *second_describe_failure(enum err err)
 struct complaint second_describe_code(CK_RV rv)
 {
 	struct complaint why;
-	complain(&why, ERR_TOKEN, "the second token has failed: %s; check the device",
-	         answer_describe(rv).text);
+	complaint_set(&why, "the second token has failed: %s; check the device",
+	              answer_describe(rv).text);
 	return why;
 }
 

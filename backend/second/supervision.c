@@ -269,8 +269,8 @@ static bool record_further_login(struct supervision *run, const struct worker_en
 
 	if (login_record_begin(&run->record, run->complaint) == ERR_OK)
 		end_login(run, is_refused ? LOGIN_OUTCOME_REFUSED : LOGIN_OUTCOME_UNKNOWN);
-	complain(
-		run->complaint, ERR_TOKEN,
+	complaint_set(
+		run->complaint,
 		"the second token has not accepted its PIN in a further session; check the device");
 	return true;
 }
@@ -306,10 +306,11 @@ static enum err run_child(struct supervision *run)
 	 * message about a wrong setting or PIN, which matters more than a crash in the module's
 	 * shutdown. */
 	if (!run->has_started || (has_crashed(&end) && run->err != ERR_CONFIG))
-		complain(run->complaint, ERR_TOKEN,
-		         "the second token's process has ended with %s; check the device and the "
-		         "module %s",
-		         end.text, token->config.token.module);
+		complaint_set(
+			run->complaint,
+			"the second token's process has ended with %s; check the device and the "
+			"module %s",
+			end.text, token->config.token.module);
 	return run->err;
 }
 

@@ -36,10 +36,11 @@ static void try_pairs(struct domain *domain, struct complaint *warning)
 	if (rv == CKR_OK || answer_is_transient(rv))
 		return;
 
-	complain(warning, ERR_OK,
-	         "the token wraps no RSA or EC private keys (%s), so it serves no key pairs that "
-	         "are created in a slot or imported. " PAIR_TRIAL_ADVICE,
-	         answer_name(rv).text);
+	complaint_set(
+		warning,
+		"the token wraps no RSA or EC private keys (%s), so it serves no key pairs that "
+		"are created in a slot or imported. " PAIR_TRIAL_ADVICE,
+		answer_name(rv).text);
 }
 
 enum err pair_trial_run(const struct token_config *config, struct complaint *warning,
@@ -98,7 +99,7 @@ enum err pair_trial_run_apart(const struct token_config *config, int64_t limit_m
 
 	trial.config.sessions_max = 1;
 	trial.config.may_grow = false;
-	worker_run(&job, &end, &trial.complaint);
+	(void)worker_run(&job, &end, &trial.complaint); /* the verdict is in trial.err */
 
 	*warning = trial.warning;
 	if (trial.err != ERR_CONFIG)

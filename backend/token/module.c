@@ -126,8 +126,8 @@ static enum err find_functions(struct module *module, struct complaint *complain
 	free(path);
 	if (err != ERR_OK) {
 		module_close(module);
-		complain(complaint, err, "%s; check entry_point in %s", why.text,
-		         name_section(module));
+		complaint_set(complaint, "%s; check entry_point in %s", why.text,
+		              name_section(module));
 		return err;
 	}
 

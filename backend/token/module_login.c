@@ -123,7 +123,7 @@ static enum err log_in(const struct module *module, struct token_login *login,
 		                module_text_width(info.label, sizeof info.label),
 		                (const char *)info.label, why);
 
-	token_log_in(login, NULL);
+	(void)token_log_in(login, NULL); /* the verdict is in login.rv */
 	if (login->rv == CKR_OK && login->outcome == PIN_OUTCOME_UNJUDGED)
 		login->rv = CKR_USER_ALREADY_LOGGED_IN;
 
@@ -161,7 +161,7 @@ enum pin_verdict module_try_pin(const struct module *module, CK_SESSION_HANDLE s
 		.refusal_flags = (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY) &
 		                 ~module->info.flags,
 	};
-	log_in(module, &login, complaint);
+	(void)log_in(module, &login, complaint); /* the verdict is in `login` */
 
 	CK_RV rv = *answer = login.rv;
 	if (rv == CKR_OK)
@@ -170,8 +170,10 @@ enum pin_verdict module_try_pin(const struct module *module, CK_SESSION_HANDLE s
 		return PIN_BLOCKED;
 
 	if (rv == CKR_USER_ALREADY_LOGGED_IN)
-		module_complain(module, complaint,
-		                "it shares the login of another process; stop the node first", rv);
+		/* Only the text is needed. */
+		(void)module_complain(module, complaint,
+		                      "it shares the login of another process; stop the node first",
+		                      rv);
 	if (login.outcome == PIN_OUTCOME_REFUSED)
 		return PIN_REFUSED;
 	return PIN_UNCHECKED;

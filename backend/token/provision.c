@@ -67,7 +67,7 @@ static CK_RV initialise_token(const struct module *module, CK_SLOT_ID slot, CK_U
 	if (rv != CKR_OK)
 		return rv;
 
-	token_log_in(&login, NULL);
+	(void)token_log_in(&login, NULL); /* the verdict is in login.rv */
 	if (login.rv != CKR_OK)
 		return login.rv;
 	return module->p11->C_InitPIN(login.session, pin->data, pin->size);

@@ -88,7 +88,7 @@ enum err token_load(const struct token_config *config, struct token **out,
 {
 	struct token *token = token_create(config);
 	if (!token) {
-		complain(complaint, ERR_NO_MEMORY, "no memory to open a token");
+		complaint_set(complaint, "no memory to open a token");
 		return ERR_NO_MEMORY;
 	}
 

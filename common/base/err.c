@@ -29,20 +29,33 @@ const char *err_name(enum err err)
 	return names[err];
 }
 
-enum err complain(struct complaint *c, enum err err, const char *format, ...)
+__attribute__((format(printf, 2, 0))) static void format_complaint(struct complaint *c, const char *format, va_list args)
 {
 	if (!c)
-		return err;
+		return;
 	char text[sizeof c->text];
-	va_list args;
-	va_start(args, format);
 	/* A line that is too long is cut: its beginning says what is wrong. */
 	vsnprintf(text, sizeof text, format, args);
-	va_end(args);
 	/* One line, whatever a library's message quoted in it says; and names from files and certificates drive no terminal. */
 	for (char *at = text; *at; at++)
 		if (*at == '\n' || *at == '\r' || *at == '\t')
 			*at = ' ';
 	escape_controls(c->text, sizeof c->text, text);
+}
+
+enum err complain(struct complaint *c, enum err err, const char *format, ...)
+{
+	va_list args;
+	va_start(args, format);
+	format_complaint(c, format, args);
+	va_end(args);
 	return err;
+}
+
+void complaint_set(struct complaint *c, const char *format, ...)
+{
+	va_list args;
+	va_start(args, format);
+	format_complaint(c, format, args);
+	va_end(args);
 }

@@ -3,7 +3,8 @@
 #pragma once
 #include <stddef.h>
 
-enum err {
+/* Dropping a result takes a cast to void, and a reason. */
+enum [[nodiscard]] err {
 	ERR_OK = 0,
 	ERR_CLOSED,      /* the other side went away, or was never there */
 	ERR_TIMEOUT,     /* the deadline passed */
@@ -35,3 +36,7 @@ struct complaint {
  * `return complain(c, ERR_CONFIG, ...)`. `c` may be NULL. */
 enum err complain(struct complaint *c, enum err err, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
+
+/* Only writes the line, for a caller that reports its failure in another way. */
+void complaint_set(struct complaint *c, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));

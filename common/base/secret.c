@@ -68,7 +68,7 @@ struct complaint secret_name_origin(const struct secret *secret)
 {
 	struct complaint words = { "" };
 	if (secret && secret->origin)
-		complain(&words, ERR_OK, " (PIN from %.400s)", secret->origin);
+		complaint_set(&words, " (PIN from %.400s)", secret->origin);
 	return words;
 }
 

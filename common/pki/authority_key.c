@@ -110,10 +110,10 @@ enum err authority_check_unattended(const struct authority_files *files,
 	enum err err = authority_open(files, passphrase_file ? passphrase_file : "/dev/null",
 	                              &authority, complaint);
 	if (err != ERR_OK && authority.is_protected && !passphrase_file)
-		complain(complaint, err,
-		         "%s is encrypted, and a timer cannot type its passphrase; give "
-		         "--passphrase-file FILE",
-		         files->key);
+		complaint_set(complaint,
+		              "%s is encrypted, and a timer cannot type its passphrase; give "
+		              "--passphrase-file FILE",
+		              files->key);
 
 	authority_close(&authority);
 	return err;

@@ -56,8 +56,9 @@ void authority_note_update(const char *settings_file, const char *known)
 	const struct file_options options = { FILE_ACCESS(0644, FILE_TRY_OWNER),
 		                              .refuses_link = true };
 	if (!has_note || strcmp(key.text, noted.text) != 0)
-		file_save(authority_note_locate(settings_file).text,
-		          (struct bytes){ key.text, strlen(key.text) }, &options, NULL);
+		/* The note is only a hint. */
+		(void)file_save(authority_note_locate(settings_file).text,
+		                (struct bytes){ key.text, strlen(key.text) }, &options, NULL);
 }
 
 void authority_note_update_all(void)

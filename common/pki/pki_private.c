@@ -5,7 +5,7 @@
 enum err pki_report_openssl(struct complaint *complaint, const char *action)
 {
 	const char *reason = ERR_reason_error_string(ERR_peek_last_error());
-	complain(complaint, ERR_IO, "%s failed: %s", action, reason ? reason : "no memory");
+	complaint_set(complaint, "%s failed: %s", action, reason ? reason : "no memory");
 	ERR_clear_error();
 	return ERR_IO;
 }

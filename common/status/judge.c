@@ -248,13 +248,13 @@ static void judge_pending_pins(const struct judging *judging, enum finding_id id
 
 	for (size_t i = 0; i < pending->n_slots; i++) {
 		const Craton__SlotInfo *slot = pending->slots[i];
-		complain(&names, ERR_OK, "%s%sslot %u", names.text, i ? ", " : "", slot->slot);
+		complaint_set(&names, "%s%sslot %u", names.text, i ? ", " : "", slot->slot);
 		if (*slot->label)
-			complain(&names, ERR_OK, "%s \"%s\"", names.text, slot->label);
+			complaint_set(&names, "%s \"%s\"", names.text, slot->label);
 	}
 	if (pending->count > pending->n_slots)
-		complain(&names, ERR_OK, "%s and %zu more", names.text,
-		         pending->count - pending->n_slots);
+		complaint_set(&names, "%s and %zu more", names.text,
+		              pending->count - pending->n_slots);
 
 	judge_report(judging, id, CLUSTER, DETAILS(names.text, NUMBER(pending->slots[0]->slot)));
 }

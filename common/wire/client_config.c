@@ -11,9 +11,9 @@
 
 #define DAY_MS 86400000
 
-static const char *const recovery_modes[] = {
-	[RECOVERY_ENHANCED] = "enhanced", [RECOVERY_BASIC] = "basic", NULL
-};
+static const char *const recovery_modes[] = { [RECOVERY_ENHANCED] = "enhanced",
+	                                      [RECOVERY_BASIC] = "basic",
+	                                      NULL };
 static const char *const hedge_modes[] = { [HEDGE_AUTO] = "auto", [HEDGE_OFF] = "off", NULL };
 
 #define AT(field) .offset = offsetof(struct client_config, field)
@@ -244,8 +244,8 @@ static enum err search(struct client_config *out, struct config_warnings *warnin
 		if (err != ERR_NOT_FOUND && !is_skipped)
 			return complain(complaint, err, "%s", why.text);
 		if (is_skipped && i + 1 < CONFIG_PLACES)
-			complain(&warnings->list[warnings->count++], err,
-			         "%s; looking for another craton.conf", why.text);
+			complaint_set(&warnings->list[warnings->count++],
+			              "%s; looking for another craton.conf", why.text);
 	}
 	return find_none(&why, complaint);
 }
@@ -288,7 +288,7 @@ enum err client_config_read(const char *file, struct client_config *out,
 	enum err err = named ? read_file(named, out, warnings, complaint)
 	                     : search_with_installed(out, warnings, complaint);
 	if (err != ERR_OK && named && !file && access(named, R_OK) != 0)
-		complain(complaint, err, "%s (CRATON_CONF names it)", complaint->text);
+		complaint_set(complaint, "%s (CRATON_CONF names it)", complaint->text);
 	return err;
 }
 

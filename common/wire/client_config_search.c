@@ -65,10 +65,10 @@ enum err config_place_look(size_t number, struct config_candidate *place, struct
 		return ERR_OK;
 	bool is_there = trouble != ENOTDIR && place->path[0] && lstat(place->path, &status) == 0;
 	if (is_there || (trouble != ENOENT && trouble != ENOTDIR))
-		complain(why, ERR_IO, "%s: cannot be read: %s", place->path,
-		         trouble == ENOENT   ? "a link to a file that is not there"
-		         : trouble == EINVAL ? "not a file"
-		                             : strerror(trouble));
+		complaint_set(why, "%s: cannot be read: %s", place->path,
+		              trouble == ENOENT   ? "a link to a file that is not there"
+		              : trouble == EINVAL ? "not a file"
+		                                  : strerror(trouble));
 	return is_passing(trouble) ? ERR_IO : is_there ? ERR_REFUSED : ERR_NOT_FOUND;
 }
 
@@ -227,10 +227,11 @@ enum err config_find_installed(uid_t user, const struct client_config *found, ch
 		                config_system_file);
 
 	if (!found && *choice.other_names)
-		complain(complaint, ERR_NOT_FOUND,
-		         "%s. The installed clients (%s) belong to other users; root can use one "
-		         "with CRATON_CONF=%.*sNAME/craton.conf",
-		         complaint->text, choice.other_names, measure_system_folder(),
-		         config_system_file);
+		complaint_set(
+			complaint,
+			"%s. The installed clients (%s) belong to other users; root can use one "
+			"with CRATON_CONF=%.*sNAME/craton.conf",
+			complaint->text, choice.other_names, measure_system_folder(),
+			config_system_file);
 	return ERR_NOT_FOUND;
 }

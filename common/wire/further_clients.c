@@ -15,8 +15,8 @@ static struct complaint describe_section(const struct client_config *config,
 	snprintf(section, sizeof section, "client %s", client->name);
 
 	struct complaint place = { "" };
-	complain(&place, ERR_CONFIG, "%s:%d: [%s]", config->file,
-	         config_find(config->file, section, key, NULL, 0), section);
+	complaint_set(&place, "%s:%d: [%s]", config->file,
+	              config_find(config->file, section, key, NULL, 0), section);
 	return place;
 }
 

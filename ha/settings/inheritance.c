@@ -209,7 +209,9 @@ static enum err open_clients(struct kept_clients *loaded, struct kept_clients *i
 		if (err == ERR_OK)
 			err = further_clients_choose_id(first, i, config, ids, complaint);
 		else if (i > 0)
-			further_clients_explain(first, &first->clients[i - 1], err, complaint);
+			/* It returns `err`. */
+			(void)further_clients_explain(first, &first->clients[i - 1], err,
+			                              complaint);
 		clients[i] = (struct loaded_client){ config, tls, ids[i] };
 	}
 

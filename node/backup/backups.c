@@ -105,7 +105,7 @@ static int open_file(struct node *node, struct complaint *complaint)
 
 	int fd = open(path.text, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
-		complain(complaint, ERR_IO, "%s: cannot create: %s", path.text, strerror(errno));
+		complaint_set(complaint, "%s: cannot create: %s", path.text, strerror(errno));
 	else
 		unlink(path.text);
 	return fd;
@@ -203,7 +203,7 @@ static enum err list_nodes(struct backups *backups, Craton__MemberListReply **no
 	enum err err = backups->is_stopping ? ERR_CLOSED : describe_nodes(backups->node, nodes);
 	pthread_mutex_unlock(&backups->lock);
 	if (err != ERR_OK)
-		complain(complaint, err, "the cluster's nodes can't be listed (%s)", err_name(err));
+		complaint_set(complaint, "the cluster's nodes can't be listed (%s)", err_name(err));
 	return err;
 }
 

@@ -118,17 +118,21 @@ static enum err review_founder(const struct node_config *config, size_t i,
 	}
 
 	if (reach_of(&founder->address) == REACH_ANY) {
-		wrong_address(config, founder, complaint,
-		              "is a wildcard address, which other hosts can't connect to; write "
-		              "its host's address");
+		/* Only the text is needed. */
+		(void)wrong_address(
+			config, founder, complaint,
+			"is a wildcard address, which other hosts can't connect to; write "
+			"its host's address");
 		return are_founders_local(config) ? config_warn(complaint) : ERR_CONFIG;
 	}
 
 	if (strcmp(founder->name, config->name) != 0 || may_listen_at(config, &founder->address))
 		return ERR_OK;
-	wrong_address(config, founder, complaint,
-	              "is not where this node listens; unless that address is forwarded to [raft] "
-	              "listen, make both say the same");
+	/* Only the text is needed. */
+	(void)wrong_address(
+		config, founder, complaint,
+		"is not where this node listens; unless that address is forwarded to [raft] "
+		"listen, make both say the same");
 	return config_warn(complaint);
 }
 
@@ -179,7 +183,8 @@ enum err config_review_addresses(const struct node_config *config, struct compla
 	if (config->listens_tls && !config->tls_listen.port)
 		return no_port(config, "[listen] tls", config->tls_listen_text, complaint);
 	if (!config->raft_listen.port) {
-		no_port(config, "[raft] listen", config->raft_listen_text, complaint);
+		/* Only the text is needed. */
+		(void)no_port(config, "[raft] listen", config->raft_listen_text, complaint);
 		return is_alone ? config_warn(complaint) : ERR_CONFIG;
 	}
 
@@ -188,7 +193,7 @@ enum err config_review_addresses(const struct node_config *config, struct compla
 			continue;
 		if (!is_alone && !state_folder_is_claimed(config->state_folder))
 			return ERR_CONFIG;
-		config_warn(complaint);
+		(void)config_warn(complaint); /* it returns ERR_OK */
 	}
 	return ERR_OK;
 }

@@ -185,7 +185,7 @@ static enum err review_credentials(const struct node_config *config, struct comp
 	    !may_come_from_service(config, "CRATON_CLUSTER_SECRET", "cluster.secret"))
 		return err;
 	if (err != ERR_OK)
-		config_warn(complaint);
+		(void)config_warn(complaint); /* it returns ERR_OK */
 
 	err = try_pin_credential(config, complaint);
 	return err != ERR_OK && may_come_from_service(config, "CRATON_TOKEN_PIN", "token.pin")
@@ -319,15 +319,15 @@ static enum err review_variables(const struct node_config *config, struct compla
 		    access(variable->value, F_OK) == 0)
 			continue;
 
-		complain(complaint, ERR_CONFIG,
-		         "%s: %s: %s; write the path of a file that is there",
-		         node_config_locate(config, "[environment %s] value", variable->name).text,
-		         variable->value, strerror(errno));
+		complaint_set(
+			complaint, "%s: %s: %s; write the path of a file that is there",
+			node_config_locate(config, "[environment %s] value", variable->name).text,
+			variable->value, strerror(errno));
 		/* Only SOFTHSM2_CONF is known to need an existing file. Other variables get a
 		 * warning. */
 		if (strcmp(variable->name, "SOFTHSM2_CONF") == 0)
 			return ERR_CONFIG;
-		config_warn(complaint);
+		(void)config_warn(complaint); /* it returns ERR_OK */
 	}
 	return ERR_OK;
 }

@@ -25,11 +25,12 @@ void service_user_hold_secrets(struct node_config *config)
 
 	if (node_load_cluster_secret(config, &cluster_secret, &unasked) != ERR_OK &&
 	    !config->secret_file && config_find_credential(config, "cluster.secret", path))
-		node_read_cluster_secret(path, &cluster_secret, &unasked);
+		/* A later load reports it. */
+		(void)node_read_cluster_secret(path, &cluster_secret, &unasked);
 
 	if (node_load_token_pin(config, &token_pin, &unasked) != ERR_OK && !config->pin_file &&
 	    config_find_credential(config, "token.pin", path))
-		node_read_token_pin(path, &token_pin, &unasked);
+		(void)node_read_token_pin(path, &token_pin, &unasked); /* a later load reports it */
 
 	config->cluster_secret = cluster_secret;
 	config->token_pin = token_pin;

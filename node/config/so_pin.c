@@ -55,7 +55,8 @@ static enum err read_stored_pin(const char *file, struct secret **out, struct co
 void so_pin_hold(struct so_pin_source *source)
 {
 	if (source->fd < 0 && !source->held)
-		read_stored_pin(source->file, &source->held, NULL);
+		/* So_pin_load reports it. */
+		(void)read_stored_pin(source->file, &source->held, NULL);
 }
 
 enum err so_pin_load(const struct node_config *config, const struct so_pin_source *source,

@@ -67,10 +67,11 @@ void so_pin_guard_end(struct node *node, bool may_be_wrong, struct complaint *co
 	struct complaint why = *complaint;
 	bool is_allowed = false;
 	if (may_be_wrong)
-		complain(complaint, ERR_REFUSED,
-		         "%.300s. This node offers resident keys, so it passes on no further PIN "
-		         "until " ALLOW_ADVICE,
-		         why.text);
+		complaint_set(
+			complaint,
+			"%.300s. This node offers resident keys, so it passes on no further PIN "
+			"until " ALLOW_ADVICE,
+			why.text);
 	else
 		is_allowed = so_pin_guard_allow(node->config->state_folder, &why) == ERR_OK;
 

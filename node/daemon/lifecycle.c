@@ -452,7 +452,8 @@ static void await_cluster(struct node *node)
 		if (signals_end_waits())
 			node_set_state(node, NODE_STOPPING);
 		show_progress(node);
-		consensus_barrier(node->consensus, deadline_in(JOINING_LOOK_MS), &index);
+		/* The loop tests the outcome. */
+		(void)consensus_barrier(node->consensus, deadline_in(JOINING_LOOK_MS), &index);
 		if (consensus_is_suspended(node->consensus, NULL))
 			usleep(JOINING_LOOK_MS * 1000); /* a suspended barrier returns at once */
 	}

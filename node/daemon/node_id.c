@@ -20,9 +20,9 @@ static int64_t founder_id(const struct node_config *config)
 static void warn_of_id(const struct node_config *config, int64_t given)
 {
 	struct complaint what;
-	complain(&what, ERR_CONFIG,
-	         "%s: has no effect, the cluster gave this node the id %lld: remove the line",
-	         node_config_locate(config, "[node] id").text, (long long)given);
+	complaint_set(&what,
+	              "%s: has no effect, the cluster gave this node the id %lld: remove the line",
+	              node_config_locate(config, "[node] id").text, (long long)given);
 	log_warn("settings", "questionable setting reason=\"%s\"", what.text);
 }
 

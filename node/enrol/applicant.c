@@ -190,7 +190,7 @@ enum err applicant_create_code(struct applicant *applicant, struct complaint *co
 	const struct join_offer offer = {
 		.name = applicant->config->name,
 		.level = applicant->config->is_witness ? JOIN_OFFER_WITNESS
-		         : applicant->is_enrolled      ? ""
+		         : applicant->is_enrolled ? ""
 		                                  : domain_level_name(applicant->request.level),
 		.tls_key = { applicant->tls_key_hash, SHA256_SIZE },
 		.transport_key = { applicant->request.fingerprint,
@@ -375,11 +375,14 @@ static enum err answer_sponsor(struct applicant *applicant, struct introduction 
 		err = complete_call(applicant, introduction, &call, complaint);
 
 	if (err == ERR_OK)
-		send_reply(introduction,
-		           &(struct enrol_reply){ .is_enrolled = true,
-		                                  .is_witness = applicant->config->is_witness });
+		/* The enrolment is done, even if the caller does not hear it. */
+		(void)send_reply(
+			introduction,
+			&(struct enrol_reply){ .is_enrolled = true,
+		                               .is_witness = applicant->config->is_witness });
 	else if (*complaint->text)
-		send_reply(introduction, &(struct enrol_reply){ .complaint = *complaint });
+		/* `err` is the error to report. */
+		(void)send_reply(introduction, &(struct enrol_reply){ .complaint = *complaint });
 	return err;
 }
 

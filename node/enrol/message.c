@@ -65,12 +65,13 @@ static void *read_armoured(const char *name, const ProtobufCMessageDescriptor *d
 	                      : NULL;
 	if (!memory || PEM_read_bio(memory, &found, &header, &data, &size) != 1 ||
 	    strcmp(found, name) != 0)
-		complain(complaint, ERR_MALFORMED,
-		         "expected a message that begins with -----BEGIN %s-----", name);
+		complaint_set(complaint, "expected a message that begins with -----BEGIN %s-----",
+		              name);
 	else if (!(message = protobuf_c_message_unpack(descriptor, NULL, (size_t)size, data)))
-		complain(complaint, ERR_MALFORMED,
-		         "the message is damaged; copy it again, from its BEGIN line to its END "
-		         "line");
+		complaint_set(
+			complaint,
+			"the message is damaged; copy it again, from its BEGIN line to its END "
+			"line");
 
 	OPENSSL_free(found);
 	OPENSSL_free(header);

@@ -183,7 +183,7 @@ enum err health_opened(struct health *health, bool is_patient, struct complaint 
 	if (health->is_tried)
 		*complaint = health->first_why;
 	else
-		complain(complaint, err, "the token is still being opened");
+		complaint_set(complaint, "the token is still being opened");
 	pthread_mutex_unlock(&health->lock);
 	return err;
 }

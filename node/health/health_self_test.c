@@ -57,7 +57,7 @@ static void publish_failing(struct health *health)
 	/* A failure to write the marker file is ignored: a restarted node then finds the fault in
 	 * its first periodic round. */
 	if (!before)
-		file_write(get_marker(health).text, "", 0, 0600);
+		(void)file_write(get_marker(health).text, "", 0, 0600);
 }
 
 bool health_was_failing(const struct health *health)
@@ -76,7 +76,8 @@ enum err health_test_mac(struct health *health, struct complaint *why)
 
 	health->is_self_test_wanted = true;
 	if (!path_exists(get_marker(health)))
-		file_write(get_marker(health).text, "", 0, 0600);
+		/* As above, a restarted node finds the fault again. */
+		(void)file_write(get_marker(health).text, "", 0, 0600);
 	*why = (struct complaint){ "" };
 	return complain(why, ERR_TOKEN, KNOWN_MAC_COMPLAINT);
 }

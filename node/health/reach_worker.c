@@ -138,6 +138,6 @@ enum token_reach reach_worker_run(struct node *node, bool (*is_wanted)(void *con
 
 	struct worker_end end;
 	struct complaint why;
-	worker_run(&job, &end, &why);
+	(void)worker_run(&job, &end, &why); /* the verdict is in supervisor.reach */
 	return supervisor.reach;
 }

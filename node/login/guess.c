@@ -108,7 +108,8 @@ CK_RV guess_failed(struct guess *guess, const struct shown_pin *shown,
 	enum err err = count(guess, &pending);
 	struct guess_state now = guess->state;
 	if (err == ERR_OK)
-		read_state(node, guess->client, guess->slot, guess->role, &now);
+		/* `now` is only for the log. */
+		(void)read_state(node, guess->client, guess->slot, guess->role, &now);
 
 	count_one(&node->counters, COUNTER_LOGIN_FAILED);
 	log_warn("node", "login failed slot=%u role=%s client=%s origin=%s failures=%u locked=%s",

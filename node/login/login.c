@@ -84,7 +84,7 @@ static CK_RV count_failure(struct context *context, const struct shown_pin *show
 	change.role = shown->role;
 	change.generation = slot->generation;
 	attempts_remember(node->attempts, slot->slot, shown->role, &key);
-	node_propose(node, &key, &event, context_deadline_in(context, COUNT_MS));
+	(void)node_propose(node, &key, &event, context_deadline_in(context, COUNT_MS));
 
 	unsigned uncounted = attempts_uncounted(node->attempts, node->directory, slot->slot,
 	                                        shown->role);
@@ -114,7 +114,7 @@ static void clear_failures(struct context *context, const struct shown_pin *show
 	change.slot = slot->slot;
 	change.role = shown->role;
 	change.generation = slot->generation;
-	node_propose(context->node, NULL, &event, context_deadline_in(context, CLEAR_MS));
+	(void)node_propose(context->node, NULL, &event, context_deadline_in(context, CLEAR_MS));
 }
 
 static CK_RV check_with_count_of_all(struct context *context, const struct shown_pin *shown,

@@ -76,11 +76,12 @@ static enum pin_verdict recall_refusal(const struct pin_trial *trial, struct com
 {
 	const char *addition = trial->token.pin ? secret_text_find_addition(trial->token.pin)
 	                                        : NULL;
-	complain(why, ERR_CONFIG,
-	         "the user PIN is wrong%s: the token has refused it before, and it is not tried "
-	         "again, so that the token does not lock%s%s",
-	         secret_name_origin(trial->token.pin).text, addition ? "; it has " : "",
-	         addition ? addition : "");
+	complaint_set(
+		why,
+		"the user PIN is wrong%s: the token has refused it before, and it is not tried "
+		"again, so that the token does not lock%s%s",
+		secret_name_origin(trial->token.pin).text, addition ? "; it has " : "",
+		addition ? addition : "");
 	return PIN_REFUSED;
 }
 
@@ -129,8 +130,8 @@ static enum pin_verdict change_pin(struct pin_trial *trial, struct complaint *wh
 		return verdict;
 
 	if (trial->is_node_running) {
-		complain(why, ERR_BUSY,
-		         "the node is running, and logged in with the old PIN: stop it first");
+		complaint_set(why,
+		              "the node is running, and logged in with the old PIN: stop it first");
 		return PIN_UNCHECKED;
 	}
 
@@ -172,9 +173,9 @@ static void run_trial(struct pin_trial *trial)
 	struct trial_result result = { PIN_UNCHECKED, { "" } };
 	int fd = pin_history_open(trial->state_folder, &trial->history);
 	if (fd < 0 && !trial->new_pin)
-		complain(&result.why, ERR_IO,
-		         "a wrong PIN could not be recorded in %s/" PIN_HISTORY_FILE ": %s",
-		         trial->state_folder, strerror(errno));
+		complaint_set(&result.why,
+		              "a wrong PIN could not be recorded in %s/" PIN_HISTORY_FILE ": %s",
+		              trial->state_folder, strerror(errno));
 	else
 		result.verdict = use_token(trial, &result.why);
 
@@ -302,11 +303,11 @@ static enum pin_verdict supervise_worker(struct worker_job *job, struct pin_supe
 	if (result->verdict != PIN_UNCHECKED || *result->why.text)
 		*complaint = result->why;
 	else if (end.outcome == WORKER_HUNG)
-		complain(complaint, ERR_TIMEOUT, "the token did not answer within %lld ms",
-		         (long long)job->limits_ms[TOKEN_WORK_LONG]);
+		complaint_set(complaint, "the token did not answer within %lld ms",
+		              (long long)job->limits_ms[TOKEN_WORK_LONG]);
 	else
-		complain(complaint, ERR_TOKEN, "the process that opens the token ended with %s",
-		         end.text);
+		complaint_set(complaint, "the process that opens the token ended with %s",
+		              end.text);
 	return result->verdict;
 }
 

@@ -109,18 +109,19 @@ static struct complaint explain_trouble_locked(const struct residents *residents
 	const struct object_readings *readings = &residents->catalog->readings;
 	struct complaint trouble = residents->token_trouble;
 	if (residents->settings_trouble.text[0])
-		complain(&trouble, ERR_CONFIG, "the node keeps its earlier offers: %s",
-		         residents->settings_trouble.text);
+		complaint_set(&trouble, "the node keeps its earlier offers: %s",
+		              residents->settings_trouble.text);
 	else if (residents->catalog->is_cut)
-		complain(
-			&trouble, ERR_TOO_BIG,
+		complaint_set(
+			&trouble,
 			"the offers cover more than %d keys, and the rest is left out; narrow them",
 			RESIDENT_KEYS_MAX);
 	else if (!trouble.text[0] && readings->unread_keys)
-		complain(&trouble, ERR_TOKEN,
-		         "offered keys are left out, because the token does not let the node read "
-		         "them: %s; check the rights of the token's user",
-		         answer_name(readings->unread_rv).text);
+		complaint_set(
+			&trouble,
+			"offered keys are left out, because the token does not let the node read "
+			"them: %s; check the rights of the token's user",
+			answer_name(readings->unread_rv).text);
 	return trouble;
 }
 

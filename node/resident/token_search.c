@@ -246,8 +246,8 @@ static bool judge_token(struct residents *residents)
 	if (residents->second && (failure_start_ms || residents->failing_since_ms))
 		second_token_explain(residents->second, &trouble);
 	if (residents->failing_since_ms && !trouble.text[0])
-		complain(&trouble, ERR_TOKEN, "the token cannot be searched: %s",
-		         answer_describe(residents->search_rv).text);
+		complaint_set(&trouble, "the token cannot be searched: %s",
+		              answer_describe(residents->search_rv).text);
 	residents_set_trouble(residents, &residents->token_trouble, &trouble);
 
 	uint64_t generation = get_generation(residents);

@@ -58,8 +58,7 @@ static void explain_failure(struct complaint damage, struct complaint *complaint
 {
 	struct complaint cause = *complaint;
 	complaint_drop_folder_advice(&damage);
-	complain(complaint, ERR_DAMAGED, "%.200s, and cannot be rebuilt: %s", damage.text,
-	         cause.text);
+	complaint_set(complaint, "%.200s, and cannot be rebuilt: %s", damage.text, cause.text);
 }
 
 enum err rebuild_at_start(struct repairs *repairs, struct complaint *complaint)

@@ -85,7 +85,7 @@ static enum err save_locked(const struct repairs *repairs, struct complaint *com
 	if (err != ERR_OK) {
 		const char *reason = strerror(errno);
 		log_warn("node", "file write failed file=%s reason=\"%s\"", path.text, reason);
-		complain(complaint, err, "%s cannot be written: %s", path.text, reason);
+		complaint_set(complaint, "%s cannot be written: %s", path.text, reason);
 	}
 
 	buf_finish(&file);
@@ -127,9 +127,9 @@ void repairs_note_damage(struct repairs *repairs, enum stored_part part, const c
                          enum remedy remedy)
 {
 	struct complaint cause, text;
-	complain(&cause, ERR_DAMAGED, "%s", what);
+	complaint_set(&cause, "%s", what);
 	complaint_drop_folder_advice(&cause);
-	complain(&text, ERR_DAMAGED, "%.440s. %s", cause.text, remedy_texts[remedy]);
+	complaint_set(&text, "%.440s. %s", cause.text, remedy_texts[remedy]);
 
 	pthread_mutex_lock(&repairs->lock);
 	bool is_new = strcmp(repairs->damage[part].text, text.text) != 0;
@@ -152,7 +152,8 @@ void repairs_note_sound(struct repairs *repairs, enum stored_part part)
 		*repairs->damage[part].text = '\0';
 		memmove(times + 1, times, (REPAIRS_KEPT - 1) * sizeof *times);
 		times[0] = clock_wall_ms() / 1000;
-		save_locked(repairs, NULL);
+		/* The repair is done, and only its time would be lost. */
+		(void)save_locked(repairs, NULL);
 		publish_locked(repairs);
 	}
 	pthread_mutex_unlock(&repairs->lock);

@@ -256,7 +256,7 @@ static int64_t try_repairs(struct scrub *scrub)
 	if (has_bad_snapshot && check_snapshot(scrub, &why) == ERR_DAMAGED)
 		consensus_renew_snapshot(scrub->node->consensus, deadline_in(SNAPSHOT_WAIT_MS));
 	if (has_bad_file)
-		check_small_files(scrub, &why);
+		(void)check_small_files(scrub, &why); /* it records what it finds */
 
 	scrub->retry_due = deadline_in(scrub->retry_ms);
 	if (scrub->retry_ms < RETRY_LAST_MS)
@@ -276,11 +276,11 @@ static int64_t take_turn(void *context)
 	/* The snapshot is checked on the thread's first run, because it is the only part that was
 	 * not checked when the node started. */
 	if (!scrub->has_seen_snapshot)
-		check_snapshot_with(scrub, NULL, &why);
+		(void)check_snapshot_with(scrub, NULL, &why); /* it records what it finds */
 	scrub->has_seen_snapshot = true;
 
 	if (atomic_exchange(&scrub->is_wanted, false) || deadline_passed(scrub->due))
-		run_scrub(scrub, &why);
+		(void)run_scrub(scrub, &why); /* it records what it finds */
 	int64_t pause_ms = try_repairs(scrub);
 
 	pthread_mutex_unlock(&scrub->turn);
@@ -341,7 +341,8 @@ bool scrub_is_behind(struct scrub *scrub)
  * start. */
 void scrub_note_caught_up(struct scrub *scrub)
 {
-	repairs_set_behind(&scrub->repairs, false, NULL);
+	/* A mark that stays only makes the next start wait. */
+	(void)repairs_set_behind(&scrub->repairs, false, NULL);
 }
 
 /* ---- start and end */
@@ -386,7 +387,7 @@ void scrub_stop(struct scrub *scrub)
 	 * ends. */
 	struct complaint why;
 	pthread_mutex_lock(&scrub->turn);
-	check_small_files(scrub, &why);
+	(void)check_small_files(scrub, &why); /* it records what it finds */
 	pthread_mutex_unlock(&scrub->turn);
 }
 

@@ -186,10 +186,10 @@ enum err small_files_repair(struct small_files *files, struct complaint *complai
 
 		if (is_lost(files, i)) {
 			err = create_again(copy, path) ? ERR_DAMAGED : ERR_IO;
-			complain(complaint, err, "%s is missing", path.text);
+			complaint_set(complaint, "%s is missing", path.text);
 		} else if (copy->content && !compare_with_disk(copy)) {
 			err = write_back(copy) ? ERR_DAMAGED : ERR_IO;
-			complain(complaint, err, "%s is altered or unreadable", path.text);
+			complaint_set(complaint, "%s is altered or unreadable", path.text);
 		}
 	}
 	return err;

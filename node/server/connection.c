@@ -176,7 +176,8 @@ static void abandon_generation_locked(struct connection *connection)
 	Craton__Reply reply = make_bare_reply(node);
 	reply.rv = CKR_FUNCTION_FAILED;
 	count_one(&node->counters, COUNTER_GENERATIONS_ABANDONED);
-	call_answer(connection->channel, &reply, deadline_in(0));
+	/* The connection closes anyway. */
+	(void)call_answer(connection->channel, &reply, deadline_in(0));
 
 	connection->is_closing = true;
 	connection->beat_ms = INT64_MAX;

@@ -30,7 +30,8 @@ static void await_all(struct context *context)
 
 	context->client->was_awaited = true;
 	if (!contact_is_lost(node) && node_has_leader(node))
-		context_catch_up(context, node->config->catch_up_ms);
+		/* Without a majority, the node serves what it has. */
+		(void)context_catch_up(context, node->config->catch_up_ms);
 }
 
 /* Waits until this node has applied the highest log index that the client has seen, so that the

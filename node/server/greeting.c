@@ -113,7 +113,7 @@ static enum err answer_hello(struct connection *connection, struct client *clien
 		set_fault(reply, CRATON__FAULT__FAULT_MALFORMED,
 		          "unsupported protocol version: this node speaks protocol 1");
 	else if (directory_take_failed_read())
-		refuse_as_damaged(reply);
+		(void)refuse_as_damaged(reply); /* `err` stays ERR_REFUSED */
 	else if (!connection_heed_verdict(connection, verdict))
 		refuse_certificate(node, client, verdict, reply);
 	else if (!access_allowed(node->config, &client->identity))

@@ -104,7 +104,7 @@ static enum err read_stored(const struct node_config *config, enum tls_file file
 	int fd = open(path.text, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 	*out = fd >= 0 ? read_descriptor(fd) : NULL;
 	if (!*out)
-		complain(complaint, ERR_IO, "%s: cannot be read: %s", path.text, strerror(errno));
+		complaint_set(complaint, "%s: cannot be read: %s", path.text, strerror(errno));
 	if (fd >= 0)
 		close(fd);
 	return *out ? ERR_OK : ERR_IO;
@@ -256,11 +256,12 @@ static void advise_on_stored_file(const struct node_config *config, enum err err
 
 	struct complaint cause = *complaint;
 	if (strstr(cause.text, path_join(config->state_folder, TLS_FILES_FOLDER "/").text))
-		complain(complaint, err,
-		         "%.450s. If the file in the state folder is damaged, put the present "
-		         "authority and a valid certificate into the files of [tls], and delete "
-		         "it. Or " ADVICE_REPLACE_NODE,
-		         cause.text);
+		complaint_set(
+			complaint,
+			"%.450s. If the file in the state folder is damaged, put the present "
+			"authority and a valid certificate into the files of [tls], and delete "
+			"it. Or " ADVICE_REPLACE_NODE,
+			cause.text);
 }
 
 static enum err load_current(const struct node_config *config, struct tls **out,

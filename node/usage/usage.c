@@ -377,7 +377,7 @@ enum err usage_commit_change(struct usage *usage, const Craton__AuditRecord *rec
 	/* Another thread or node may commit the record, so the result of this attempt is ignored,
 	 * and the request id is looked up in the directory instead. */
 	struct request_record applied;
-	claim_and_propose(usage, clock_wall_ms(), deadline);
+	(void)claim_and_propose(usage, clock_wall_ms(), deadline);
 	if (directory_request(usage->node->directory, request, &applied) == ERR_OK)
 		return ERR_OK;
 

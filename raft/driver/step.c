@@ -125,7 +125,7 @@ static void save_entries(struct driver *d, const struct step *step, const struct
 	if (job && d->dead == ERR_OK)
 		write_job(d, job);
 	else if (job)
-		driver_written(d, d->now, job); /* which only lets it go */
+		(void)driver_written(d, d->now, job); /* which only lets it go */
 }
 
 /* The engine's idea of who belongs moves with the log: forwards with entries, back when they are cut. */

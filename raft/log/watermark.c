@@ -67,7 +67,7 @@ enum err watermark_create(const char *path, const struct chain *chain, const str
 	if (err == ERR_OK && fsync(fd) != 0)
 		err = ERR_IO;
 	if (err != ERR_OK)
-		complain(complaint, err, "%s cannot be written: %s", path, strerror(errno));
+		complaint_set(complaint, "%s cannot be written: %s", path, strerror(errno));
 	close(fd);
 	return err;
 }
@@ -109,9 +109,9 @@ enum err watermark_open(const char *path, const struct chain *chain, struct wate
 		return ERR_OK;
 	}
 	if (err == ERR_DAMAGED)
-		complain(complaint, err, "%s holds no valid mark", path);
+		complaint_set(complaint, "%s holds no valid mark", path);
 	else
-		complain(complaint, err, "%s cannot be read: %s", path, strerror(watermark->fd < 0 ? error : errno));
+		complaint_set(complaint, "%s cannot be read: %s", path, strerror(watermark->fd < 0 ? error : errno));
 	watermark_close(watermark);
 	return err;
 }

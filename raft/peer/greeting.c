@@ -89,7 +89,8 @@ static void send_side(struct greeted *with, const struct greeter *greeter)
 	struct buf frame;
 	buf_init(&frame, EARLY_FRAME_MAX);
 	if (link_seal(&with->out, LINK_INTRODUCTION, &part, 1, clock_wall_ms(), &frame) == ERR_OK)
-		stream_write_all(&with->stream, frame.data, frame.size, STALL_MS);
+		/* The connection closes anyway. */
+		(void)stream_write_all(&with->stream, frame.data, frame.size, STALL_MS);
 	buf_finish(&frame);
 }
 

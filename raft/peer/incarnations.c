@@ -64,8 +64,8 @@ static enum err load(struct incarnations *known, struct complaint *complaint)
 	else if (err == ERR_NOT_FOUND)
 		err = ERR_OK;
 	else
-		complain(complaint, err, "%s cannot be read: %s%s", known->path, strerror(errno),
-		         state_folder_advise(errno));
+		complaint_set(complaint, "%s cannot be read: %s%s", known->path, strerror(errno),
+		              state_folder_advise(errno));
 	buf_finish(&file);
 	return err;
 }

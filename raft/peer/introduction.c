@@ -416,7 +416,8 @@ static enum err hear_caller(const struct introducer *introducer, deadline_ms dea
 	if (err == ERR_OK) {
 		err = receive_proof(out, deadline);
 		if (err != ERR_BUSY)
-			send_proof(out, INTRODUCTION_WAITS);
+			/* `err` is the error to report. */
+			(void)send_proof(out, INTRODUCTION_WAITS);
 	}
 	if (err == ERR_BUSY)
 		return complain(complaint, err,

@@ -126,9 +126,10 @@ static void send_directly_locked(struct peer *peer)
 	struct packet *packets = peer_take_all_locked(peer);
 	size_t done;
 	for (const struct packet *packet = packets; packet; packet = packet->next)
-		seal_packet(peer->idle, packet, peer->out); /* an error stays in `out` */
+		(void)seal_packet(peer->idle, packet, peer->out); /* an error stays in `out` */
 	packets_drop(packets);
-	stream_write_some(&peer->idle->stream, peer->out->data, peer->out->size, &done);
+	/* The sending thread meets the same error. */
+	(void)stream_write_some(&peer->idle->stream, peer->out->data, peer->out->size, &done);
 	buf_consume(peer->out, done);
 }
 

@@ -83,7 +83,7 @@ char *snapshots_scratch(struct snapshots *snapshots)
 	static _Atomic unsigned next; /* a repair opens the folder a second time */
 	snprintf(name, sizeof name, "%u.tmp", atomic_fetch_add(&next, 1));
 	if (file_is_missing(snapshots->folder))
-		file_make_folder(snapshots->folder, 0700);
+		(void)file_make_folder(snapshots->folder, 0700); /* creating the file reports it */
 	return file_path(snapshots->folder, name);
 }
 

@@ -135,10 +135,10 @@ enum err snapshots_wrap(const struct snapshots *snapshots, const struct snapshot
 {
 	enum err err = wrap_files(snapshots, meta, plain, path);
 	if (err == ERR_TOO_BIG)
-		complain(complaint, err, "the snapshot at index %" PRIu64 " would be larger than %llu bytes",
-		         meta->index, SNAPSHOT_PLAIN_MAX);
+		complaint_set(complaint, "the snapshot at index %" PRIu64 " would be larger than %llu bytes",
+		              meta->index, SNAPSHOT_PLAIN_MAX);
 	else if (err != ERR_OK)
-		complain(complaint, err, "%s cannot be written: %s", path, strerror(errno));
+		complaint_set(complaint, "%s cannot be written: %s", path, strerror(errno));
 	if (err != ERR_OK)
 		unlink(path);
 	return err;

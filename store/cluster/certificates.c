@@ -209,7 +209,7 @@ void certificates_read_folder(const char *folder, const struct bytes *cluster,
 
 	if (path && database_open(&database, path, DATABASE_READ, &ignored) == ERR_OK &&
 	    is_of_cluster(&database, cluster))
-		certificates_load(&database, SETTING_CERTIFICATE, out);
+		(void)certificates_load(&database, SETTING_CERTIFICATE, out);
 
 	database_close(&database);
 	free(path);

@@ -104,8 +104,8 @@ enum err database_open_guarded(struct database *database, const char *path, enum
 		flags |= mode == DATABASE_WRITE ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY;
 	if (sqlite3_open_v2(path, &database->db, flags, page_guard_get_vfs()) != SQLITE_OK || !configure(database, mode)) {
 		enum err err = database_failure(database, "open");
-		complain(complaint, err, "%s can't be opened: %s", path,
-		         database->db ? sqlite3_errmsg(database->db) : "out of memory");
+		complaint_set(complaint, "%s can't be opened: %s", path,
+		              database->db ? sqlite3_errmsg(database->db) : "out of memory");
 		database_close(database);
 		return err;
 	}
@@ -127,7 +127,7 @@ sqlite3_stmt *database_statement(struct database *database, enum statement which
 	sqlite3_stmt **statement = &database->statements[which];
 	if (!*statement && sqlite3_prepare_v3(database->db, statement_text[which], -1, SQLITE_PREPARE_PERSISTENT,
 	                                      statement, NULL) != SQLITE_OK) {
-		database_failure(database, "prepare");
+		(void)database_failure(database, "prepare"); /* NULL tells the caller */
 		return NULL;
 	}
 	sqlite3_reset(*statement);

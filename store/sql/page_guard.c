@@ -362,8 +362,8 @@ static struct guarded_block find_block(const struct guarded_file *file, sqlite3_
 static int refuse_read(const struct guarded_file *file, const char *kind, sqlite3_int64 offset)
 {
 	struct complaint what;
-	complain(&what, ERR_DAMAGED, "has %s page at byte %lld%s", kind, offset,
-	         is_wal(file) ? " of its write-ahead log" : "");
+	complaint_set(&what, "has %s page at byte %lld%s", kind, offset,
+	              is_wal(file) ? " of its write-ahead log" : "");
 	page_guard_note_damage(file->main->guard, what.text);
 	return SQLITE_CORRUPT;
 }
@@ -603,7 +603,7 @@ void page_guard_note_damage(struct page_guard *guard, const char *what)
 
 	pthread_mutex_lock(&guard->lock);
 	if (!guard->has_damage)
-		complain(&guard->damage, ERR_DAMAGED, "%s", what);
+		complaint_set(&guard->damage, "%s", what);
 	guard->has_damage = true;
 	pthread_mutex_unlock(&guard->lock);
 }

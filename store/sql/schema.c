@@ -130,10 +130,11 @@ enum err schema_create(const char *path, const struct row_key *key, struct compl
 		err = file_rename(beside.text, path);
 
 	if (err != ERR_OK)
-		complain(complaint, err,
-		         "%s can't be made: %s; is the folder there, writable, and the disk not "
-		         "full?",
-		         path, strerror(errno));
+		complaint_set(
+			complaint,
+			"%s can't be made: %s; is the folder there, writable, and the disk not "
+			"full?",
+			path, strerror(errno));
 	return err;
 }
 

@@ -135,7 +135,7 @@ enum err directory_export_begin(struct directory *directory, struct directory_ex
 	if (err == ERR_OK) {
 		err = read_head(export);
 		if (err != ERR_OK)
-			complain_of_reading(export, err, complaint);
+			(void)complain_of_reading(export, err, complaint); /* it returns `err` */
 	}
 
 	if (err != ERR_OK) {

@@ -94,8 +94,8 @@ enum err directory_copy(const char *from, const char *to, struct complaint *comp
 		err = database_failure(&copy, "copy");
 	database_close(&copy);
 	if (err != ERR_OK)
-		complain(complaint, err, is_missing ? "%s: missing" : err == ERR_IO ? "%s: can't be copied, is the disk full?" : "%s: can't be read",
-		         from_path ? from_path : from);
+		complaint_set(complaint, is_missing ? "%s: missing" : err == ERR_IO ? "%s: can't be copied, is the disk full?" : "%s: can't be read",
+		              from_path ? from_path : from);
 	free(from_path);
 	free(to_path);
 	return err;

@@ -13,7 +13,7 @@ static void set(struct attribute_list *key, CK_ATTRIBUTE_TYPE type, struct curso
 	size = size < input->size ? size : input->size;
 	const uint8_t *value = cursor_bytes(input, size);
 	if (size)
-		attribute_list_set(key, type, value, size);
+		(void)attribute_list_set(key, type, value, size);
 }
 
 static void read_form(void *context, struct bytes form)
@@ -27,7 +27,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		                             CKK_DSA, CKK_RSA,        CKK_AES };
 	struct cursor input = cursor_over(data, size);
 	struct attribute_list key = { NULL, 0 }, again;
-	attribute_list_set_ulong(&key, CKA_KEY_TYPE, types[cursor_u8(&input) % 6]);
+	(void)attribute_list_set_ulong(&key, CKA_KEY_TYPE, types[cursor_u8(&input) % 6]);
 	set(&key, CKA_EC_PARAMS, &input);
 	set(&key, CKA_EC_POINT, &input);
 	set(&key, CKA_VALUE, &input);
@@ -35,7 +35,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct attribute_list given = { NULL, 0 };
 	struct match_cache cache = { .next = 0 };
 	uint8_t digest[SHA256_SIZE];
-	attribute_list_copy(&given, key.items, key.count);
+	(void)attribute_list_copy(&given, key.items, key.count);
 	for (size_t i = 0; i < key.count; i++)
 		attribute_visit_forms(&key, key.items[i]->type, read_form, digest);
 	curve_explicit_order_size((struct bytes){ data, size });

@@ -57,9 +57,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			continue;
 		check_round_trip(&line, LINE_JSON);
 		check_round_trip(&line, LINE_CSV);
-		check_line(&check, &line, place, &complaint);
+		(void)check_line(&check, &line, place, &complaint);
 	}
-	check_end(&check, place, &complaint);
+	(void)check_end(&check, place, &complaint);
 	fclose(in);
 	return 0;
 }

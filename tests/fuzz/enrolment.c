@@ -20,9 +20,9 @@ static void read_both(struct tls *tls, const struct bytes *text)
 	struct identity signer;
 	struct buf out;
 	buf_init(&out, ENROL_TEXT_SIZE_MAX);
-	enrol_request_read(tls, text, &request, &complaint);
+	(void)enrol_request_read(tls, text, &request, &complaint);
 	enrol_request_set_key(&request, &(struct bytes){ "key", 3 });
-	enrol_answer_read(tls, &request, text, &signer, &out, &complaint);
+	(void)enrol_answer_read(tls, &request, text, &signer, &out, &complaint);
 	buf_finish(&out);
 }
 

@@ -38,7 +38,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		                           .slot = &(CK_SLOT_INFO){ .flags = 0 },
 		                           .token = &(CK_TOKEN_INFO){ .flags = 0 } };
 	if (text && uri_parse(text, URI_SYNTAX_SETTING, &name.uri, &complaint) == ERR_OK)
-		uri_check_skipped(&name.uri, uri_compare(&name.uri, &target), ~0u, &complaint);
+		(void)uri_check_skipped(&name.uri, uri_compare(&name.uri, &target), ~0u,
+		                        &complaint);
 	free(text);
 	return 0;
 }

@@ -45,13 +45,13 @@ static CK_RV read_attributes(struct key_source *source, struct source_object obj
 	Craton__Attributes *reply = size ? canonical_template(packed, size) : NULL;
 	struct attribute_list all = { NULL, 0 };
 	if (reply)
-		attribute_list_copy(&all, reply->list, reply->n_list);
+		(void)attribute_list_copy(&all, reply->list, reply->n_list);
 
 	for (size_t i = 0; i < count; i++) {
 		const Craton__Attribute *attribute = attribute_list_get(&all, types[i]);
 		if (attribute)
-			attribute_list_set(out, types[i], attribute->value.data,
-			                   attribute->value.len);
+			(void)attribute_list_set(out, types[i], attribute->value.data,
+			                         attribute->value.len);
 	}
 
 	attribute_list_finish(&all);

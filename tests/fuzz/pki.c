@@ -12,7 +12,7 @@ static void check_certificates(pki_certificates *chain, const pki_certificates *
 	if (pki_chain_describe(chain, "input", &description, NULL) == ERR_OK)
 		assert(strspn(description.serial, "0123456789ABCDEF") ==
 		       strlen(description.serial));
-	pki_chain_verify(chain, authorities, NULL, "input", NULL);
+	(void)pki_chain_verify(chain, authorities, NULL, "input", NULL);
 	assert(sk_X509_num(chain) > 0);
 }
 

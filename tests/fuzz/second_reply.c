@@ -63,7 +63,7 @@ static void read_as_output(struct cursor body)
 
 	struct buf out;
 	buf_init(&out, CHILD_REPLY_SIZE_MAX);
-	child_read_output(body, &operation, &out);
+	(void)child_read_output(body, &operation, &out);
 	require_that(out.size <= sizeof ciphertext && iv[IV_SIZE] == 0);
 	buf_finish(&out);
 }

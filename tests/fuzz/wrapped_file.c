@@ -28,6 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		check_round_trip(&file);
 	wrapped_file_finish(&file);
 	if (size && (data[0] == 0x30 || data[0] == '-')) /* OpenSSL's decoders are slow */
-		recipient_parse_file((struct bytes){ data, size }, "key", &recipient, &complaint);
+		(void)recipient_parse_file((struct bytes){ data, size }, "key", &recipient,
+		                           &complaint);
 	return 0;
 }

@@ -77,7 +77,7 @@ static void replay(struct sim_node *node)
 			violation("entry %llu can't be replayed", (unsigned long long)row->index);
 		struct committed committed = { row->index, envelope.time_ms, envelope.request,
 			                       envelope.data, envelope.size };
-		sim_machine_ops.apply(&node->machine, &committed);
+		(void)sim_machine_ops.apply(&node->machine, &committed);
 		entry_drop(entry);
 	}
 }

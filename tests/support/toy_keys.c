@@ -33,9 +33,9 @@ void toy_answer_generate_pair(struct toy *toy, struct fake_call *call, const Cra
 	struct attribute_list list = toy_view(closed), asked_public = { asked->public_attributes, asked->n_public_attributes };
 	const Craton__Attribute *curve = attribute_list_get(&asked_public, CKA_EC_PARAMS);
 	if (curve)
-		attribute_list_set(&list, CKA_EC_PARAMS, curve->value.data, curve->value.len);
+		(void)attribute_list_set(&list, CKA_EC_PARAMS, curve->value.data, curve->value.len);
 	if (type == CKK_RSA)
-		attribute_list_set_ulong(&list, CKA_MODULUS_BITS, attribute_list_ulong(&asked_public, CKA_MODULUS_BITS, 2048));
+		(void)attribute_list_set_ulong(&list, CKA_MODULUS_BITS, attribute_list_ulong(&asked_public, CKA_MODULUS_BITS, 2048));
 	closed->attributes = list.items;
 	closed->n_attributes = list.count;
 	toy_add_created(toy, call, closed, reply);
@@ -97,9 +97,9 @@ void toy_answer_copy(struct toy *toy, struct fake_call *call, const Craton__Requ
 	struct attribute_list list = { NULL, 0 };
 	if (!object)
 		return;
-	attribute_list_copy(&list, object->attributes, object->n_attributes);
+	(void)attribute_list_copy(&list, object->attributes, object->n_attributes);
 	for (size_t i = 0; i < asked->n_attributes; i++)
-		attribute_list_set(&list, (CK_ATTRIBUTE_TYPE)asked->attributes[i]->type, asked->attributes[i]->value.data,
+		(void)attribute_list_set(&list, (CK_ATTRIBUTE_TYPE)asked->attributes[i]->type, asked->attributes[i]->value.data,
 		                   asked->attributes[i]->value.len);
 	toy_begin_created(call, reply);
 	toy_add_created(toy, call, toy_make(toy, list.items, list.count, CKO_DATA, KEY_TYPE_NONE), reply);

@@ -36,16 +36,16 @@ Craton__Object *toy_make(struct toy *toy, Craton__Attribute **items, size_t coun
 	Craton__Object *object = malloc(sizeof *object);
 	craton__object__init(object);
 	for (size_t i = 0; i < count; i++)
-		attribute_list_set(&list, (CK_ATTRIBUTE_TYPE)items[i]->type, items[i]->value.data, items[i]->value.len);
+		(void)attribute_list_set(&list, (CK_ATTRIBUTE_TYPE)items[i]->type, items[i]->value.data, items[i]->value.len);
 	if (!attribute_list_get(&list, CKA_CLASS))
-		attribute_list_set_ulong(&list, CKA_CLASS, class);
+		(void)attribute_list_set_ulong(&list, CKA_CLASS, class);
 	if (!attribute_list_get(&list, CKA_KEY_TYPE) && type != KEY_TYPE_NONE)
-		attribute_list_set_ulong(&list, CKA_KEY_TYPE, type);
+		(void)attribute_list_set_ulong(&list, CKA_KEY_TYPE, type);
 	if (!attribute_list_get(&list, CKA_PRIVATE))
-		attribute_list_set_bool(&list, CKA_PRIVATE, class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY);
+		(void)attribute_list_set_bool(&list, CKA_PRIVATE, class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY);
 	for (size_t i = 0; i < sizeof permissions / sizeof *permissions; i++)
 		if (!attribute_list_get(&list, permissions[i]))
-			attribute_list_set_bool(&list, permissions[i], type != KEY_TYPE_NONE);
+			(void)attribute_list_set_bool(&list, permissions[i], type != KEY_TYPE_NONE);
 	object->id = (ProtobufCBinaryData){ ID_SIZE, calloc(1, ID_SIZE) };
 	object->id.data[0] = ++toy->next_id;
 	object->id.data[1] = (uint8_t)(toy->index >> 8);
@@ -174,7 +174,7 @@ void toy_answer_set(struct toy *toy, struct fake_call *call, const Craton__Reque
 		return;
 	struct attribute_list list = toy_view(object);
 	for (size_t i = 0; i < asked->n_attributes; i++)
-		attribute_list_set(&list, (CK_ATTRIBUTE_TYPE)asked->attributes[i]->type, asked->attributes[i]->value.data,
+		(void)attribute_list_set(&list, (CK_ATTRIBUTE_TYPE)asked->attributes[i]->type, asked->attributes[i]->value.data,
 		                   asked->attributes[i]->value.len);
 	object->attributes = list.items;
 	object->n_attributes = list.count;

@@ -21,10 +21,10 @@ enum err admin_open(const char *file, enum identity_kind other_role, struct admi
 			                 &(struct identity){ .kind = other_role }, &admin->tls,
 			                 complaint);
 		if (err != ERR_OK)
-			complain(complaint, err,
-			         "%s ([tls] of %s; -c FILE or CRATON_ADMIN_CONF selects an "
-			         "administrator's file)",
-			         complaint->text, admin->config.file);
+			complaint_set(complaint,
+			              "%s ([tls] of %s; -c FILE or CRATON_ADMIN_CONF selects an "
+			              "administrator's file)",
+			              complaint->text, admin->config.file);
 	}
 	if (err == ERR_OK)
 		learned_members_load(admin);
@@ -74,8 +74,8 @@ const struct client_member *admin_member(const struct admin *admin, const char *
 		size_t used = strlen(names);
 		snprintf(names + used, sizeof names - used, " %s", member->name);
 	}
-	complain(complaint, ERR_NOT_FOUND, "unknown member %s; the members in %s are:%s", name,
-	         admin->config.file, names);
+	complaint_set(complaint, "unknown member %s; the members in %s are:%s", name,
+	              admin->config.file, names);
 	return NULL;
 }
 
@@ -132,6 +132,5 @@ void admin_explain_unresolved(const struct admin *admin, struct complaint *compl
 	}
 
 	if (unresolved)
-		complain(complaint, ERR_CLOSED, "%s. %s", complaint->text,
-		         unresolved->complaint.text);
+		complaint_set(complaint, "%s. %s", complaint->text, unresolved->complaint.text);
 }

@@ -158,10 +158,10 @@ static struct retry_result note_stale(struct admin_call *call,
 	call->retry.deadline = call->begun_ms + (admin->needs_current ? admin->config.command_ms
 	                                         : call->has_seen_election ? ELECTION_MS
 	                                                                   : 0);
-	complain(complaint, ERR_BUSY,
-	         "%s " STALE_TEXT
-	         ", and this command needs the cluster's current state; see `craton status`",
-	         connection->member->name);
+	complaint_set(complaint,
+	              "%s " STALE_TEXT
+	              ", and this command needs the cluster's current state; see `craton status`",
+	              connection->member->name);
 	return (struct retry_result){ .err = ERR_BUSY };
 }
 
@@ -297,7 +297,7 @@ static struct retry_result send_request(struct admin_call *call,
 		return (struct retry_result){ .err = err };
 	bool is_stale = check_if_stale(call, connection, err, sent_ms);
 	if (err == ERR_REFUSED && is_stale)
-		complain(complaint, err, "%s (this member " STALE_TEXT ")", complaint->text);
+		complaint_set(complaint, "%s (this member " STALE_TEXT ")", complaint->text);
 	if (err == ERR_REFUSED)
 		return (struct retry_result){ err, !is_stale };
 	keep_reply(call, connection, reply, is_stale);

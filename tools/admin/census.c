@@ -277,9 +277,10 @@ static void leave_out_avoided(struct admin *admin)
 	if (!avoided || !has_other)
 		return;
 
-	complain(&avoided->complaint, ERR_CLOSED,
-	         "no member but %s answers, which this command does not trust; see `craton status`",
-	         admin->avoided.name);
+	complaint_set(
+		&avoided->complaint,
+		"no member but %s answers, which this command does not trust; see `craton status`",
+		admin->avoided.name);
 	note_verdict(avoided, ERR_CLOSED);
 }
 

@@ -174,9 +174,9 @@ enum err connection_finish_hello(struct admin_connection *connection, enum err e
 	}
 	if (err == ERR_REFUSED && connection->has_refused &&
 	    reply->revocation != CRATON__REVOCATION__NOT_REVOKED)
-		complain(complaint, err,
-		         "%s: %s. Root on a node's Unix socket needs no certificate",
-		         connection->member->name, reply->complaint);
+		complaint_set(complaint,
+		              "%s: %s. Root on a node's Unix socket needs no certificate",
+		              connection->member->name, reply->complaint);
 	else
 		err = complain_of_silence(connection->member,
 		                          err == ERR_TOO_BIG ? ERR_MALFORMED : err, complaint);

@@ -167,7 +167,8 @@ static void write_saved(const struct admin *admin, const char *path,
 	const struct file_options options = { FILE_ACCESS(0644, FILE_SET_OWNER),
 		                              .refuses_link = true };
 	if (wire_pack_into(&list->base, &saved))
-		file_save(path, (struct bytes){ saved.data, saved.size }, &options, NULL);
+		/* The file is only a cache. */
+		(void)file_save(path, (struct bytes){ saved.data, saved.size }, &options, NULL);
 	buf_finish(&saved);
 }
 

@@ -107,8 +107,8 @@ static bool drop_false_statuses(const struct admin *admin, const struct member_r
 		if (!claim)
 			continue;
 
-		complain(&statuses[i].complaint, ERR_CLOSED, "%s: " CLAIM_IS_FALSE, member->name,
-		         claim, member->name);
+		complaint_set(&statuses[i].complaint, "%s: " CLAIM_IS_FALSE, member->name, claim,
+		              member->name);
 		list[i] = (struct member_claim){ 0 };
 		reply_free(statuses[i].reply);
 		statuses[i].reply = NULL;

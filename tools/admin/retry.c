@@ -61,7 +61,7 @@ enum err retry_run(struct retry *retry, retry_attempt *attempt, void *data,
 		}
 		struct retry_result result = attempt(data, step.member, &why);
 		if (retry_note_result(retry, result, clock_ms()) && result.err != ERR_OK)
-			complain(complaint, result.err, "%s", why.text);
+			complaint_set(complaint, "%s", why.text);
 	}
 	return retry->result.err;
 }

@@ -127,9 +127,10 @@ ADMIN_COMMAND(cluster_set_run)(struct admin *admin, const struct options *option
 		print_delay(admin, options->operand);
 	else if (admin->codes.waiting_act && !admin->tls &&
 	         strcmp(options->operand, "approvals") == 0 && strcmp(options->value, "off") == 0)
-		complain(complaint, err,
-		         "%s. Root needs no votes after a wait, whose end `craton status` shows",
-		         complaint->text);
+		complaint_set(
+			complaint,
+			"%s. Root needs no votes after a wait, whose end `craton status` shows",
+			complaint->text);
 	return err;
 }
 
@@ -177,12 +178,13 @@ static size_t find_older_members(const struct cluster_view *view, struct complai
 	}
 
 	if (first)
-		complain(why, ERR_REFUSED,
-		         "the upgrade is not finished while a node runs an earlier release than "
-		         "this command: %s. Install the new release on each, restart one after the "
-		         "other (`systemctl restart cratond@%s`), and repeat `craton cluster "
-		         "upgrade`",
-		         names.text, view_get_node(first));
+		complaint_set(
+			why,
+			"the upgrade is not finished while a node runs an earlier release than "
+			"this command: %s. Install the new release on each, restart one after the "
+			"other (`systemctl restart cratond@%s`), and repeat `craton cluster "
+			"upgrade`",
+			names.text, view_get_node(first));
 	return count;
 }
 

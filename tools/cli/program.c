@@ -64,10 +64,10 @@ static int run_on_socket(const struct options *options, const char *socket,
 	char conf[32], *path = locate_socket(socket);
 	if (!path || strchr(path, '\n')) {
 		free(path);
-		complain(&complaint, ERR_CONFIG,
-		         "%s is not there, or this user may not reach it; name the socket of "
-		         "[listen] unix in cratond.conf",
-		         socket);
+		complaint_set(&complaint,
+		              "%s is not there, or this user may not reach it; name the socket of "
+		              "[listen] unix in cratond.conf",
+		              socket);
 		return command_failed(&complaint);
 	}
 	int fd = memfd_create("craton.conf", MFD_CLOEXEC);

@@ -43,8 +43,9 @@ static void fetch_list(struct admin *admin, struct cluster_status *status)
 {
 	const struct client_member *informed =
 		&admin->config.members[status->view.informed - status->view.members];
-	admin_call_member(admin, informed, REQUEST_FOR_MEMBERS, STATUS_PATIENCE_MS, &status->list,
-	                  NULL);
+	/* `list` stays NULL. */
+	(void)admin_call_member(admin, informed, REQUEST_FOR_MEMBERS, STATUS_PATIENCE_MS,
+	                        &status->list, NULL);
 }
 
 static bool has_left_behind(const struct cluster_status *status)

@@ -290,8 +290,8 @@ enum err backup_trial_run(const struct node_config *config, const struct token_c
 	print_resident_keys(report->resident_keys);
 	uint64_t refused = print_refusals(report);
 	if (err != ERR_OK)
-		complain(complaint, err, "not all kinds of keys in %s could be tried: %s", name,
-		         *report->complaint.text ? report->complaint.text : err_name(err));
+		complaint_set(complaint, "not all kinds of keys in %s could be tried: %s", name,
+		              *report->complaint.text ? report->complaint.text : err_name(err));
 	else if (refused)
 		err = complain(complaint, ERR_CONFIG,
 		               "this token cannot open %" PRIu64 " of the objects in %s", refused,

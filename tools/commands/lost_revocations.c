@@ -68,7 +68,7 @@ static void show_lost(struct revocation_search *search, Craton__CertificateListR
 			       "issue a new one.\n",
 			       entry->identity);
 		later->entries[i] = NULL;
-		certificates_append(&search->known, entry);
+		(void)certificates_append(&search->known, entry);
 	}
 	certificates_release(later);
 }
@@ -87,7 +87,7 @@ static void read_backup_entries(struct backup_reader *reader, Craton__Certificat
 		Craton__CertificateInfo *entry = certificates_unpack_setting(record->setting->name,
 		                                                             &value);
 		if (entry)
-			certificates_append(out, entry);
+			(void)certificates_append(out, entry);
 	}
 }
 
@@ -211,7 +211,7 @@ void lost_revocations_show_for_backup(int fd, const char *path, const struct nod
 void lost_revocations_show_for_directory(struct directory *directory)
 {
 	Craton__CertificateListReply known = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	certificates_read(directory, &known);
+	(void)certificates_read(directory, &known);
 	show_unknown(&known);
 	certificates_release(&known);
 }

@@ -52,7 +52,7 @@ static void show_cluster(struct recovery *recovery)
 	struct id cluster;
 	if (directory_cluster_id(directory, &cluster))
 		id_text(&cluster, id);
-	directory_digest(directory, digest, &index, &objects);
+	(void)directory_digest(directory, digest, &index, &objects);
 	printf("This command is for a cluster that has lost the majority of its nodes for good. It "
 	       "goes on from this node alone, with what this node knows.\n\n");
 	refound_show("cluster", "%s", id);

@@ -67,7 +67,7 @@ static void release_lookup(struct host_lookup *lookup)
 static void *run_lookup(void *data)
 {
 	struct host_lookup *lookup = data;
-	socket_resolve(&lookup->address, &lookup->where);
+	(void)socket_resolve(&lookup->address, &lookup->where); /* `where` stays empty */
 	release_lookup(lookup);
 	return NULL;
 }

@@ -78,8 +78,8 @@ static void explain_failure(const SSL *ssl, int event, enum kmip_suites suites)
 		return;
 
 	bool has_rsa_key = EVP_PKEY_is_a(SSL_CTX_get0_privatekey(SSL_get_SSL_CTX(ssl)), "RSA");
-	complain(SSL_get_app_data(ssl), ERR_REFUSED, "the handshake failed: %s; %s",
-	         ERR_reason_error_string(error), choose_remedy(suites, has_rsa_key));
+	complaint_set(SSL_get_app_data(ssl), "the handshake failed: %s; %s",
+	              ERR_reason_error_string(error), choose_remedy(suites, has_rsa_key));
 }
 
 static void watch_modern_handshake(const SSL *ssl, int event, int result)

@@ -82,7 +82,7 @@ static void rewrite_block(struct client_writer *writer, const char *start, const
 {
 	struct key_file block = { .path = "", .use = KEY_FILE_FOR_CERTIFICATES };
 	struct complaint ignored;
-	key_file_parse(&block, (struct bytes){ start, (size_t)(end - start) }, &ignored);
+	(void)key_file_parse(&block, (struct bytes){ start, (size_t)(end - start) }, &ignored);
 	if (!block.certificate_count)
 		copy_comments(writer->out, start, end);
 
@@ -175,7 +175,7 @@ enum err client_file_save(const struct client_file *file, const char *path,
 	struct buf text = { .size_max = KEY_FILE_SIZE_MAX };
 	enum err err = file_read(path, &former);
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
-		complain(complaint, err, "%s: cannot be read: %s", path, strerror(errno));
+		complaint_set(complaint, "%s: cannot be read: %s", path, strerror(errno));
 	else if (!client_file_format(file, (struct bytes){ former.data, former.size }, &text))
 		err = complain(complaint, ERR_TOO_BIG,
 		               "%s: would be larger than 1 MiB; remove unused certificates first",

@@ -47,7 +47,7 @@ struct complaint command_session_name_program(const struct options *options)
 {
 	struct complaint words = { "craton-kmip" };
 	if (strcmp(options->conf, KMIP_FOLDER "/kmip.conf") != 0)
-		complain(&words, ERR_OK, "craton-kmip -c %s", shell_word_quote(options->conf).text);
+		complaint_set(&words, "craton-kmip -c %s", shell_word_quote(options->conf).text);
 
 	return words;
 }
@@ -97,7 +97,7 @@ static void choose_only_group(const struct kmip_settings *settings, struct servi
 	struct kmip_groups groups = { NULL, 0 };
 	struct complaint why = { "" };
 	if (client_file_read_groups(settings->clients_file, &groups, &why) == ERR_OK)
-		complain(&why, ERR_OK, "this server has %zu groups", groups.count);
+		complaint_set(&why, "this server has %zu groups", groups.count);
 
 	if (groups.count == 1)
 		memcpy(out->group, groups.names[0], sizeof out->group);

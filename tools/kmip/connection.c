@@ -53,11 +53,11 @@ static bool await_retry(struct kmip_connection *connection, int result, deadline
 		err = await_client(connection, events, deadline, false);
 
 	if (err == ERR_BUSY)
-		complain(&connection->reason, err,
-		         "the client stalled a large %s while others waited for memory", what);
+		complaint_set(&connection->reason,
+		              "the client stalled a large %s while others waited for memory", what);
 	else if (err != ERR_OK)
-		complain(&connection->reason, err, "the %s took longer than [limits] transfer",
-		         what);
+		complaint_set(&connection->reason, "the %s took longer than [limits] transfer",
+		              what);
 	return err == ERR_OK;
 }
 
@@ -72,8 +72,8 @@ static bool shake_hands(struct kmip_connection *connection)
 	/* not a check of the port */
 	if (result != 1 && !*connection->reason.text &&
 	    BIO_number_read(SSL_get_rbio(connection->ssl)))
-		complain(&connection->reason, ERR_REFUSED, "the handshake failed: %s",
-		         cause ? cause : "the client has closed the connection");
+		complaint_set(&connection->reason, "the handshake failed: %s",
+		              cause ? cause : "the client has closed the connection");
 	return result == 1;
 }
 
@@ -84,7 +84,7 @@ static bool admit_client(struct kmip_connection *connection)
 	                (uint8_t *)hash, NULL) &&
 	    roster_admit(&connection->server->roster, connection->entry, hash[0]))
 		return true;
-	complain(&connection->reason, ERR_BUSY, "no place within [limits] connections");
+	complaint_set(&connection->reason, "no place within [limits] connections");
 	return false;
 }
 
@@ -195,8 +195,8 @@ static bool answer_request(struct kmip_connection *connection, struct service_se
 		write_reply(connection, reply);
 		if (identify_client(connection, session))
 			service_record_unreadable(session);
-		complain(&connection->reason, ERR_MALFORMED,
-		         "not a KMIP request of at most %d bytes", SERVICE_REQUEST_SIZE_MAX);
+		complaint_set(&connection->reason, "not a KMIP request of at most %d bytes",
+		              SERVICE_REQUEST_SIZE_MAX);
 		return false;
 	}
 
@@ -294,6 +294,6 @@ void kmip_connection_start(struct kmip_server *server, struct roster_entry *entr
 		return;
 	}
 	OPENSSL_free(copy);
-	complain(&connection.reason, ERR_NO_MEMORY, "no thread can be started");
+	complaint_set(&connection.reason, "no thread can be started");
 	end_connection(&connection);
 }

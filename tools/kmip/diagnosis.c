@@ -47,10 +47,10 @@ static struct complaint advise_new_files(const struct client_config *config)
 {
 	struct complaint advice;
 	struct path folder = path_parent(path_absolute(config->file).text);
-	complain(&advice, ERR_REFUSED,
-	         "have an administrator repeat its `craton client add` with --force, and run "
-	         "`craton client install FILE.tar --replace --folder %s`",
-	         shell_word_quote(folder.text).text);
+	complaint_set(&advice,
+	              "have an administrator repeat its `craton client add` with --force, and run "
+	              "`craton client install FILE.tar --replace --folder %s`",
+	              shell_word_quote(folder.text).text);
 	return advice;
 }
 
@@ -63,24 +63,25 @@ static struct complaint explain_refusal(const struct client_config *config,
 	const char *slot = config->slot_label ? config->slot_label : number;
 
 	if (exam->is_revoked)
-		complain(&cause, ERR_REFUSED,
-		         "this server's certificate for the cluster is revoked; %s",
-		         advise_new_files(config).text);
+		complaint_set(&cause, "this server's certificate for the cluster is revoked; %s",
+		              advise_new_files(config).text);
 	else if (!lacks_slot(exam))
-		complain(&cause, ERR_REFUSED, "%s. %s", exam->reach.problem.text,
-		         exam->reach.problem.remedy);
+		complaint_set(&cause, "%s. %s", exam->reach.problem.text,
+		              exam->reach.problem.remedy);
 	else if (exam->slots_matching)
-		complain(&cause, ERR_REFUSED,
-		         "several slots have the label %s; write [slot] id into %s, and restart "
-		         "craton-kmip",
-		         slot, config->file);
+		complaint_set(
+			&cause,
+			"several slots have the label %s; write [slot] id into %s, and restart "
+			"craton-kmip",
+			slot, config->file);
 	else
-		complain(&cause, ERR_REFUSED,
-		         "member %s refuses access to the slot %s: %s is not on its access list, "
-		         "or the slot does not exist; see `craton slot list`, then run "
-		         "`craton slot access SLOT --add CLIENT` or `craton slot undelete SLOT`",
-		         exam->member.name, slot,
-		         exam->health ? exam->health->client : "this client");
+		complaint_set(
+			&cause,
+			"member %s refuses access to the slot %s: %s is not on its access list, "
+			"or the slot does not exist; see `craton slot list`, then run "
+			"`craton slot access SLOT --add CLIENT` or `craton slot undelete SLOT`",
+			exam->member.name, slot,
+			exam->health ? exam->health->client : "this client");
 	return cause;
 }
 
@@ -103,10 +104,10 @@ static struct service_diagnosis conclude_serving(const struct client_config *con
 
 		diagnosis.state = SERVICE_CLUSTER_SERVES_IN_PART;
 		diagnosis.patience_ms += RESTART_MS;
-		complain(&diagnosis.cause, ERR_CLOSED,
-		         "member %s does not serve, and the request fails on the others; "
-		         "see `craton status`",
-		         exams[i].member.name);
+		complaint_set(&diagnosis.cause,
+		              "member %s does not serve, and the request fails on the others; "
+		              "see `craton status`",
+		              exams[i].member.name);
 		break;
 	}
 	return diagnosis;
@@ -131,8 +132,8 @@ static struct service_diagnosis conclude_from_count(const struct client_config *
 
 	struct service_diagnosis diagnosis = { .state = SERVICE_CLUSTER_IS_DOWN };
 	if (*cause.text)
-		complain(&diagnosis.cause, ERR_CLOSED,
-		         "the other members are down or out of date, and %s", cause.text);
+		complaint_set(&diagnosis.cause, "the other members are down or out of date, and %s",
+		              cause.text);
 	return diagnosis;
 }
 

@@ -219,10 +219,11 @@ enum err setup_choose_addresses(struct setup *setup)
 	}
 	bool is_ipv6 = has_dual_stack() || (given && strchr(given, ':') != strrchr(given, ':'));
 	setup->addresses = (struct setup_addresses){ .peer.port = RAFT_PORT };
-	address_parse_given(&setup->addresses.raft_listen, is_ipv6 ? "::" : "0.0.0.0", RAFT_PORT,
-	                    NULL);
-	address_parse_given(&setup->addresses.tls_listen, is_ipv6 ? "::" : "0.0.0.0", CLIENT_PORT,
-	                    NULL);
+	/* These constants are valid. */
+	(void)address_parse_given(&setup->addresses.raft_listen, is_ipv6 ? "::" : "0.0.0.0",
+	                          RAFT_PORT, NULL);
+	(void)address_parse_given(&setup->addresses.tls_listen, is_ipv6 ? "::" : "0.0.0.0",
+	                          CLIENT_PORT, NULL);
 	enum err err = apply_options(setup, given, &setup->addresses);
 	return err == ERR_OK ? setup_check_addresses(setup) : err;
 }
@@ -235,7 +236,8 @@ enum err setup_compare_addresses(struct setup *setup)
 	struct setup_addresses old = { .raft_listen = config->raft_listen,
 		                       .tls_listen = config->tls_listen },
 			       *now = &setup->addresses;
-	address_parse(&old.peer, config->client_address, NULL);
+	/* Loading the settings has checked it. */
+	(void)address_parse(&old.peer, config->client_address, NULL);
 	old.peer.port = config->founder_count ? config->founders[0].address.port
 	                                      : config->raft_listen.port;
 	*now = old;

@@ -123,7 +123,8 @@ static enum err check_authority_folder(struct setup *setup)
 	const struct authority_files *files = &setup->authority_files;
 	struct path copy = setup_file(setup, "authority.pem");
 	pki_certificates *trusted = NULL;
-	pki_certificates_read(files->certificates, &trusted, &(struct complaint){ "" });
+	/* `trusted` stays NULL. */
+	(void)pki_certificates_read(files->certificates, &trusted, &(struct complaint){ "" });
 	bool is_copied = setup_is_same_list(trusted, copy.text);
 	bool contradicts = setup->company && path_exists(path_format("%s", files->certificates)) &&
 	                   !setup_is_same_list(setup->company, files->certificates);

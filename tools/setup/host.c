@@ -86,7 +86,8 @@ bool setup_has_terminal(void)
 void setup_ask(const char *question, const char *preset, char *answer, size_t size)
 {
 	char line[PATH_MAX] = "";
-	prompt_line(
+	/* Without an answer, the line stays empty. */
+	(void)prompt_line(
 		(*preset ? path_format("%s [%s]:", question, preset) : path_format("%s:", question))
 			.text,
 		line, sizeof line, NULL);

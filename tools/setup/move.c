@@ -35,12 +35,13 @@ static enum err set_address(struct setup *setup, struct path file, const char *s
  * first, while the settings have the old address. */
 static enum err write_client_address(struct setup *setup)
 {
-	setup_locate_authority(setup); /* this host need not have one */
+	(void)setup_locate_authority(setup); /* this host need not have one */
 	struct path section = path_format("member %s", setup->name),
 		    admin = path_format("%s/admin.conf", setup->authority_files.folder);
 	struct address before, address = setup->addresses.peer;
 	char listed[ADDRESS_TEXT_SIZE];
-	address_parse(&before, setup->config.client_address, NULL);
+	/* Loading the settings has checked it. */
+	(void)address_parse(&before, setup->config.client_address, NULL);
 	address.port = before.port && setup->addresses.tls_listen.port ==
 	                                       setup->config.tls_listen.port
 	                       ? before.port

@@ -45,7 +45,7 @@ static enum node_progress judge_status(const struct setup *setup, const Craton__
 	const char *text = !is_serving           ? status->state
 	                   : !status->in_contact ? "no contact with a leader"
 	                                         : "the cluster is being founded";
-	complain(reason, ERR_OK, "%s", *status->waits_for ? status->waits_for : text);
+	complaint_set(reason, "%s", *status->waits_for ? status->waits_for : text);
 	if (state == NODE_STARTING)
 		return NODE_IS_SURVEYING;
 	if (state == NODE_TOKEN_OUT || state == NODE_TOKEN_HANGS || state == NODE_NEEDS_ENROLMENT)
@@ -89,10 +89,10 @@ enum err setup_fetch_members(struct setup *setup, Craton__Reply **out)
 
 	reply_free(*out);
 	*out = NULL;
-	complain(&setup->complaint, ERR_CLOSED,
-	         "%s does not list the cluster's members; see `craton status`, and run this "
-	         "command again",
-	         setup->name);
+	complaint_set(&setup->complaint,
+	              "%s does not list the cluster's members; see `craton status`, and run this "
+	              "command again",
+	              setup->name);
 	return ERR_CLOSED;
 }
 
@@ -104,7 +104,7 @@ enum err setup_note_cluster(struct setup *setup)
 	struct id cluster;
 	if (!setup->is_founder || path_exists(setup_file(setup, NOTE_CLUSTER)))
 		return ERR_OK;
-	send_request(setup, REQUEST_FOR(status, NULL), STATUS_MS, &cluster, &reply);
+	(void)send_request(setup, REQUEST_FOR(status, NULL), STATUS_MS, &cluster, &reply);
 	reply_free(reply);
 	return setup_write_note(setup, NOTE_CLUSTER, hex_format(cluster.bytes, ID_SIZE).text);
 }

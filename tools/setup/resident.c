@@ -220,9 +220,8 @@ bool setup_propose_second(struct setup *setup)
 		return true;
 	}
 
-	complain(&setup->complaint, ERR_CONFIG,
-	         "token %s cannot be a member, and no node was set up",
-	         setup_describe_token(setup).text);
+	complaint_set(&setup->complaint, "token %s cannot be a member, and no node was set up",
+	              setup_describe_token(setup).text);
 	return false;
 }
 

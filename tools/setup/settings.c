@@ -515,7 +515,7 @@ static enum err adopt_copy(struct setup *setup, const char *copy)
 	if (err == ERR_OK)
 		err = setup_write(setup, setup->file, text.data, text.size, 0644, false);
 	else
-		complain(&setup->complaint, err, "%s: cannot be read: %s", copy, strerror(errno));
+		complaint_set(&setup->complaint, "%s: cannot be read: %s", copy, strerror(errno));
 	buf_finish(&text);
 	return err;
 }

@@ -84,7 +84,7 @@ static enum err retire_node(struct setup *setup)
 static enum err check_new_node(struct setup *setup)
 {
 	struct state_ids ids = { 0 };
-	state_folder_ids(setup->state.text, setup->name, &ids, &(struct complaint){ "" });
+	(void)state_folder_ids(setup->state.text, setup->name, &ids, &(struct complaint){ "" });
 	if (!ids.given && !state_folder_is_claimed(setup->state.text))
 		return ERR_OK;
 	return complain(&setup->complaint, ERR_CONFIG,
@@ -405,7 +405,7 @@ static int enrol_node(struct setup *setup, setup_enrol *enrol)
 static struct path format_craton(const struct setup *setup)
 {
 	char usual[PATH_MAX] = "";
-	authority_default_folder(usual, &(struct complaint){ "" });
+	(void)authority_default_folder(usual, &(struct complaint){ "" }); /* `usual` stays empty */
 	const char *folder = setup->authority_files.folder, *sudo = setup_format_sudo();
 	if (strcmp(folder, usual) == 0)
 		return path_format("%scraton", sudo);

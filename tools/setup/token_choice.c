@@ -439,8 +439,8 @@ enum err setup_check_second_pin(struct setup *second)
 
 	if (err == ERR_CONFIG) {
 		const struct complaint why = second->complaint;
-		complain(&second->complaint, err,
-		         "%s; a token without a PIN takes --resident-no-pin", why.text);
+		complaint_set(&second->complaint,
+		              "%s; a token without a PIN takes --resident-no-pin", why.text);
 	}
 	return err;
 }

@@ -302,7 +302,7 @@ static enum err try_pairs(struct token_job *job)
 void setup_try_pairs(struct setup *setup)
 {
 	struct token_job job = { .run = try_pairs };
-	run_job(setup, &job, CALLS_MS);
+	(void)run_job(setup, &job, CALLS_MS); /* the trial only serves a warning */
 	setup->pair_warning = job.result.warning;
 }
 
@@ -349,7 +349,7 @@ static enum err read_cluster_record(struct token_job *job, struct id *cluster)
 	if (err == ERR_OK && (job->setup->is_founder || job->setup->is_spare) &&
 	    job->result.has_domain)
 		/* as at a start, a token that keeps no record may found */
-		cluster_record_open(token, true, cluster, &(struct complaint){ "" });
+		(void)cluster_record_open(token, true, cluster, &(struct complaint){ "" });
 	if (err == ERR_OK) {
 		note_devices(&job->result);
 		job->result.report.token = token_info(token);
@@ -376,7 +376,8 @@ static enum err inspect_token(struct token_job *job)
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		err = read_cluster_record(job, &cluster);
 	else if (job->setup->is_spare)
-		read_cluster_record(job, &cluster); /* only for the token's serial in the result */
+		(void)read_cluster_record(job,
+		                          &cluster); /* only for the token's serial in the result */
 	if (err != ERR_OK || id_is_zero(&cluster))
 		return err;
 	cluster_record_text(&cluster, text);

@@ -135,7 +135,8 @@ static enum err conversion_run(struct seal_conversion *conversion, struct compla
 
 	rv = seal_check_on(conversion->old_domain, conversion->session, conversion->object);
 	if (rv == CKR_ENCRYPTED_DATA_INVALID) {
-		conversion_end(conversion, CKR_OK, NULL);
+		/* The damage is the error to report. */
+		(void)conversion_end(conversion, CKR_OK, NULL);
 		return complain(complaint, ERR_DAMAGED,
 		                "its MAC is wrong: it is damaged, forged or of another domain");
 	}

@@ -34,7 +34,7 @@ struct placement_job {
 
 static CK_RV refuse_object(struct placement_job *job, const char *reason)
 {
-	complain(&job->result->reason, ERR_REFUSED, "%s", reason);
+	complaint_set(&job->result->reason, "%s", reason);
 	return CKR_FUNCTION_REJECTED;
 }
 
@@ -43,7 +43,7 @@ static CK_RV explain_failure(struct placement_job *job, const char *what, CK_RV 
 	if (rv == CKR_DEVICE_MEMORY)
 		what = "the token is full";
 	if (rv != CKR_OK)
-		complain(&job->result->reason, ERR_TOKEN, "%s (%s)", what, answer_name(rv).text);
+		complaint_set(&job->result->reason, "%s (%s)", what, answer_name(rv).text);
 	return rv;
 }
 
@@ -119,8 +119,8 @@ static CK_RV examine_copy(struct placement_job *job, CK_OBJECT_HANDLE handle, bo
 
 	const struct dropped_attribute *vital = find_vital_loss(job, &result->dropped);
 	if (vital) {
-		complain(&result->reason, ERR_TOKEN, "the token does not keep its %s",
-		         portable_name_attribute(vital->type));
+		complaint_set(&result->reason, "the token does not keep its %s",
+		              portable_name_attribute(vital->type));
 		return CKR_FUNCTION_REJECTED;
 	}
 

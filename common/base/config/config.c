@@ -23,7 +23,7 @@ static void say(const struct parser *p, struct complaint *complaint, const char 
 {
 	char text[sizeof complaint->text];
 	vsnprintf(text, sizeof text, format, args);
-	complain(complaint, ERR_CONFIG, "%s:%d: %s", p->file, p->line, text);
+	complaint_set(complaint, "%s:%d: %s", p->file, p->line, text);
 }
 
 bool parser_mistake(struct parser *p, const char *format, ...)

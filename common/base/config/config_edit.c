@@ -115,10 +115,10 @@ static enum err edit_file(const char *path, const struct edit *edit, struct comp
 		err = rewrite_file(target.text, (const char *)before.data, before.size - 1, edit);
 
 	if (err == ERR_CONFIG)
-		complain(complaint, err, "%s: cannot be changed; save it as UTF-8 first", path);
+		complaint_set(complaint, "%s: cannot be changed; save it as UTF-8 first", path);
 	else if (err != ERR_OK)
-		complain(complaint, err, "%s: cannot be changed: %s", path,
-		         err == ERR_IO ? file_strerror(errno) : err_name(err));
+		complaint_set(complaint, "%s: cannot be changed: %s", path,
+		              err == ERR_IO ? file_strerror(errno) : err_name(err));
 	buf_finish(&before);
 	return err;
 }

@@ -80,8 +80,8 @@ static enum err write_file(const char *folder, const char *name, const char *tex
 	enum err err = file_write(path_format("%s/%s", folder, name).text, text, strlen(text),
 	                          0600);
 	if (err != ERR_OK)
-		complain(complaint, err, "%s/%s: cannot write: %s", folder, name,
-		         file_strerror(errno));
+		complaint_set(complaint, "%s/%s: cannot write: %s", folder, name,
+		              file_strerror(errno));
 	return err;
 }
 
@@ -93,8 +93,8 @@ static enum err read_file(const char *folder, const char *name, struct buf *out,
 	if (err == ERR_TOO_BIG)
 		err = ERR_OK;
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
-		complain(complaint, err, "%s/%s: cannot read: %s%s", folder, name, strerror(errno),
-		         state_folder_advise(errno));
+		complaint_set(complaint, "%s/%s: cannot read: %s%s", folder, name, strerror(errno),
+		              state_folder_advise(errno));
 	return err;
 }
 
@@ -138,8 +138,8 @@ enum err state_folder_lock(const char *path, struct state_folder **out, struct c
 	folder->lock = -1;
 	enum err err = file_make_folder(path, 0700);
 	if (err != ERR_OK)
-		complain(complaint, err, "%s: cannot make the state folder: %s", path,
-		         file_strerror(errno));
+		complaint_set(complaint, "%s: cannot make the state folder: %s", path,
+		              file_strerror(errno));
 	if (err == ERR_OK)
 		err = state_access_check(path, true, complaint);
 	if (err == ERR_OK)

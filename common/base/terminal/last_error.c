@@ -41,7 +41,7 @@ void last_error_note(const char *message)
 	    atomic_flag_test_and_set(&last->is_in_use))
 		return;
 
-	complain(&last->complaint, ERR_OK, "%.*s", (int)strcspn(text, "\n"), text);
+	complaint_set(&last->complaint, "%.*s", (int)strcspn(text, "\n"), text);
 	atomic_flag_clear(&last->is_in_use);
 }
 

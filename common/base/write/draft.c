@@ -204,7 +204,7 @@ bool file_commit_own(int fd, const char *name, const char *path, const struct fi
 enum err file_report(const char *path, struct complaint *complaint)
 {
 	int number = errno;
-	complain(complaint, ERR_IO, "%s: cannot be written: %s", path, file_strerror(number));
+	complaint_set(complaint, "%s: cannot be written: %s", path, file_strerror(number));
 	errno = number;
 	return ERR_IO;
 }

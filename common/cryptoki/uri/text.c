@@ -206,7 +206,8 @@ static enum err set_attribute(const struct uri_parser *parser, enum uri_attribut
 		return drop_attribute(uri, name, "malformed");
 
 	if (!uri_value_matches(kept, value.data, value.size))
-		drop_attribute(uri, name, "repeated");
+		/* The URI notes it, and the last value counts. */
+		(void)drop_attribute(uri, name, "repeated");
 	*kept = value;
 
 	/* p11-kit takes a field that begins with a NUL for absent. */

@@ -127,10 +127,10 @@ enum err key_file_add_certificate(struct key_file *file, X509 *certificate,
 	size_t count_max = is_for_tls ? KEY_FILE_AUTHORITIES_MAX : KEY_FILE_CERTIFICATES_MAX;
 	/* a system's list also has the authorities that it forbids */
 	if (is_for_tls && sk_ASN1_OBJECT_num(X509_get0_reject_objects(certificate)) > 0) {
-		complain(&file->warning, ERR_OK,
-		         "%s: a certificate is marked as rejected; `openssl x509` prints it "
-		         "without the mark",
-		         file->path);
+		complaint_set(&file->warning,
+		              "%s: a certificate is marked as rejected; `openssl x509` prints it "
+		              "without the mark",
+		              file->path);
 		is_needed = false;
 	}
 	for (size_t i = 0; is_needed && i < file->certificate_count; i++)
@@ -355,9 +355,8 @@ static bool admit_block(struct key_file *file, const struct pem_block *block)
 	                      file->has_private_part;
 	if ((is_further_key || (has_suffix(type, "REQUEST") && file->request)) &&
 	    !*file->warning.text)
-		complain(&file->warning, ERR_OK,
-		         "%s:%u: is a further %s, and only the first counts", file->path,
-		         block->line, type);
+		complaint_set(&file->warning, "%s:%u: is a further %s, and only the first counts",
+		              file->path, block->line, type);
 	if (has_suffix(type, "PRIVATE KEY") || has_suffix(type, "CERTIFICATE"))
 		return !is_further_key &&
 		       key_file_admit(file, has_suffix(type, "KEY") ? KEY_FILE_PRIVATE_KEY
@@ -411,18 +410,20 @@ static enum err decode_pem(struct key_file *file, struct bytes content, struct c
 		if (!block.der && (is_taken || file->use == KEY_FILE_FOR_IMPORT))
 			err = ERR_MALFORMED;
 		else if (is_taken && (err = decode_block(file, &block, complaint)) == ERR_MALFORMED)
-			complain(&damage, err,
-			         "%s:%u: the %s is damaged, or of a kind that OpenSSL does not "
-			         "know; copy the file again",
-			         file->path, block.line, block.type);
+			complaint_set(
+				&damage,
+				"%s:%u: the %s is damaged, or of a kind that OpenSSL does not "
+				"know; copy the file again",
+				file->path, block.line, block.type);
 		secret_destroy(block.der);
 		if (err == ERR_MALFORMED)
 			err = report_damage(file, &damage, complaint);
 	}
 	if (text.stray_end_line && !*file->warning.text)
-		complain(&file->warning, ERR_OK,
-		         "%s:%u: the block that ends here has no BEGIN line; copy the file again",
-		         file->path, text.stray_end_line);
+		complaint_set(
+			&file->warning,
+			"%s:%u: the block that ends here has no BEGIN line; copy the file again",
+			file->path, text.stray_end_line);
 	return err;
 }
 
@@ -518,8 +519,8 @@ enum err key_file_parse(struct key_file *file, struct bytes content, struct comp
 		               : err;
 	if (err != ERR_MALFORMED)
 		return err;
-	complain(&file->warning, err, "%s: its end is cut off or damaged; copy the file again",
-	         file->path);
+	complaint_set(&file->warning, "%s: its end is cut off or damaged; copy the file again",
+	              file->path);
 	return report_damage(file, &file->warning, complaint);
 }
 

@@ -385,7 +385,7 @@ static enum err create_from_source(const struct tls_source *source, const struct
 
 	l.tls = calloc(1, sizeof *l.tls);
 	if (!l.tls) {
-		complain(complaint, ERR_NO_MEMORY, "TLS cannot be set up: no memory");
+		complaint_set(complaint, "TLS cannot be set up: no memory");
 		return ERR_NO_MEMORY;
 	}
 	pthread_mutex_init(&l.tls->lock, NULL);

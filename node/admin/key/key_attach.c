@@ -69,8 +69,8 @@ static CK_RV refuse_unproved(struct attaching *attaching, const struct source_ke
 		                  "session key. The slot needs such keys too");
 
 	struct complaint reason;
-	complain(&reason, ERR_TOKEN, "the key cannot be proved: the token answers a test with %s",
-	         answer_describe(rv).text);
+	complaint_set(&reason, "the key cannot be proved: the token answers a test with %s",
+	              answer_describe(rv).text);
 	return refuse_key(result, reason.text);
 }
 
@@ -108,8 +108,8 @@ static CK_RV add_to_event(struct attaching *attaching, const struct source_key *
 	craton__attached_key__free_unpacked(attached, NULL);
 
 	struct complaint reason;
-	complain(
-		&reason, ERR_TOKEN,
+	complaint_set(
+		&reason,
 		"the key, its public key or a certificate has attributes that the slot refuses: %s",
 		answer_describe(rv).text);
 	return refuse_key(result, reason.text);

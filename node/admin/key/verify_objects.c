@@ -86,7 +86,7 @@ static CK_RV judge_object(struct context *context, const Craton__Object *object,
 
 	struct complaint reason = { "its seal is damaged" };
 	if (verdict != SEAL_DAMAGED)
-		complain(&reason, ERR_OK, "the token answered %s", answer_describe(rv).text);
+		complaint_set(&reason, "the token answered %s", answer_describe(rv).text);
 
 	/* If the token is full or out of order, its error says nothing about this object. So the
 	 * whole request fails instead. */

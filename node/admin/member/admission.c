@@ -50,7 +50,8 @@ static enum err read_members(struct context *context, const char *name,
 		return err;
 
 	membership_state_release(state);
-	context_catch_up(context, node->config->catch_up_ms);
+	/* The directory checks the change again. */
+	(void)context_catch_up(context, node->config->catch_up_ms);
 	return membership_look(node, state);
 }
 

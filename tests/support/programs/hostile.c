@@ -21,7 +21,7 @@ struct channel *client_channel(const struct client *client)
 	struct identity node = { .kind = IDENTITY_NODE };
 	struct channel *channel = NULL;
 	snprintf(node.name, sizeof node.name, "%s", member->name);
-	channel_connect(&member->address, client->tls, &node, deadline_in(PATIENCE_MS), &channel);
+	(void)channel_connect(&member->address, client->tls, &node, deadline_in(PATIENCE_MS), &channel);
 	return channel;
 }
 

@@ -186,7 +186,7 @@ static void prefix_of_two_ids_chooses_neither(void)
 static void create_until_pair(void)
 {
 	pair_outcome = PAIR_KILLS;
-	domain_create_beside(&config, softhsm.so_pin, NULL, 2, &complaint);
+	(void)domain_create_beside(&config, softhsm.so_pin, NULL, 2, &complaint);
 }
 
 static void domain_without_its_pair_is_never_complete(void)
@@ -345,7 +345,7 @@ static CK_RV destroy_and_exit(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object
 static void remove_one_object(void)
 {
 	table->C_DestroyObject = destroy_and_exit;
-	domain_remove(open_token(), &list.entries[0], &complaint);
+	(void)domain_remove(open_token(), &list.entries[0], &complaint);
 }
 
 static void killed_removal_keeps_the_id(void)

@@ -13,8 +13,8 @@ static const uint8_t p256[] = NAMED(8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01,
 static struct attribute_list key_of(CK_OBJECT_CLASS class, CK_KEY_TYPE type)
 {
 	struct attribute_list list = { NULL, 0 };
-	attribute_list_set_ulong(&list, CKA_CLASS, class);
-	attribute_list_set_ulong(&list, CKA_KEY_TYPE, type);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_CLASS, class), ERR_OK);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_KEY_TYPE, type), ERR_OK);
 	return list;
 }
 
@@ -35,7 +35,7 @@ static void add_number(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, cons
 	BIGNUM *number = NULL;
 	uint8_t bytes[1024];
 	CU_ASSERT_EQUAL_FATAL(EVP_PKEY_get_bn_param(key, name, &number), 1);
-	attribute_list_set(list, type, bytes, (size_t)BN_bn2bin(number, bytes));
+	CHECK_EQUAL(attribute_list_set(list, type, bytes, (size_t)BN_bn2bin(number, bytes)), ERR_OK);
 	BN_free(number);
 }
 
@@ -49,7 +49,7 @@ static void add_point(struct attribute_list *list, const EVP_PKEY *key)
 		octets[header++ - 1] = 0x81;
 	octets[header - 1] = (uint8_t)size;
 	memcpy(octets + header, point, size);
-	attribute_list_set(list, CKA_EC_POINT, octets, header + size);
+	CHECK_EQUAL(attribute_list_set(list, CKA_EC_POINT, octets, header + size), ERR_OK);
 }
 
 static bool has_info(const struct attribute_list *list, const unsigned char *der, int size)
@@ -106,7 +106,7 @@ static void curves_of_every_kind_tell_their_info(void)
 	for (size_t i = 0; i < sizeof curves / sizeof *curves; i++) {
 		EVP_PKEY *key = generate(curves[i].algorithm, curves[i].group);
 		struct attribute_list list = key_of(CKO_PUBLIC_KEY, curves[i].type);
-		attribute_list_set(&list, CKA_EC_PARAMS, curves[i].params, curves[i].size);
+		CHECK_EQUAL(attribute_list_set(&list, CKA_EC_PARAMS, curves[i].params, curves[i].size), ERR_OK);
 		add_point(&list, key);
 		is_told(list, key);
 	}
@@ -125,7 +125,7 @@ static void a_diffie_hellman_key_tells_its_info(void)
 static struct attribute_list ec_public(const EVP_PKEY *key)
 {
 	struct attribute_list list = key_of(CKO_PUBLIC_KEY, CKK_EC);
-	attribute_list_set(&list, CKA_EC_PARAMS, p256, sizeof p256);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_EC_PARAMS, p256, sizeof p256), ERR_OK);
 	add_point(&list, key);
 	return list;
 }
@@ -136,12 +136,12 @@ static void another_keys_info_is_refused(void)
 	struct attribute_list list = ec_public(key), others = ec_public(other);
 	CU_ASSERT_EQUAL_FATAL(key_info_set(&others), CKR_OK);
 	const Craton__Attribute *info = attribute_list_get(&others, CKA_PUBLIC_KEY_INFO);
-	attribute_list_set(&list, CKA_PUBLIC_KEY_INFO, info->value.data, info->value.len);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_PUBLIC_KEY_INFO, info->value.data, info->value.len), ERR_OK);
 	CU_ASSERT_EQUAL(key_info_set(&list), CKR_ATTRIBUTE_VALUE_INVALID);
-	attribute_list_set(&list, CKA_PUBLIC_KEY_INFO, "no such thing", 13);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_PUBLIC_KEY_INFO, "no such thing", 13), ERR_OK);
 	CU_ASSERT_EQUAL(key_info_set(&list), CKR_ATTRIBUTE_VALUE_INVALID);
 	/* a private key's attributes do not tell its point */
-	attribute_list_set_ulong(&list, CKA_CLASS, CKO_PRIVATE_KEY);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_CLASS, CKO_PRIVATE_KEY), ERR_OK);
 	attribute_list_remove(&list, CKA_EC_POINT);
 	CU_ASSERT_EQUAL(key_info_set(&list), CKR_ATTRIBUTE_TYPE_INVALID);
 	attribute_list_finish(&others);
@@ -153,14 +153,14 @@ static void another_keys_info_is_refused(void)
 static void nonsense_has_no_info_and_an_empty_one_stays(void)
 {
 	struct attribute_list list = key_of(CKO_PUBLIC_KEY, CKK_EC);
-	attribute_list_set(&list, CKA_EC_PARAMS, "\x06\x7f", 2);
-	attribute_list_set(&list, CKA_EC_POINT, "\x04\x02x", 3);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_EC_PARAMS, "\x06\x7f", 2), ERR_OK);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_EC_POINT, "\x04\x02x", 3), ERR_OK);
 	CU_ASSERT_EQUAL(key_info_set(&list), CKR_OK);
 	CU_ASSERT_PTR_NULL(attribute_list_get(&list, CKA_PUBLIC_KEY_INFO));
 	attribute_list_finish(&list);
 	EVP_PKEY *key = generate("EC", "P-256");
 	list = ec_public(key);
-	attribute_list_set(&list, CKA_PUBLIC_KEY_INFO, "", 0);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_PUBLIC_KEY_INFO, "", 0), ERR_OK);
 	CU_ASSERT_EQUAL(key_info_set(&list), CKR_OK);
 	CU_ASSERT_EQUAL(attribute_list_get(&list, CKA_PUBLIC_KEY_INFO)->value.len, 0);
 	attribute_list_finish(&list);

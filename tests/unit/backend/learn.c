@@ -25,9 +25,9 @@ static void public_exponent_is_the_one_that_the_token_made(void)
 	CK_FUNCTION_LIST token = { .C_GetAttributeValue = get_rsa };
 	Craton__Object object = CRATON__OBJECT__INIT;
 	struct attribute_list list = { NULL, 0 };
-	attribute_list_set_ulong(&list, CKA_CLASS, CKO_PUBLIC_KEY);
-	attribute_list_set_ulong(&list, CKA_KEY_TYPE, CKK_RSA);
-	attribute_list_set(&list, CKA_PUBLIC_EXPONENT, "\x03", 1);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_CLASS, CKO_PUBLIC_KEY), ERR_OK);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_KEY_TYPE, CKK_RSA), ERR_OK);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_PUBLIC_EXPONENT, "\x03", 1), ERR_OK);
 	object_take_list(&object, &list);
 	CU_ASSERT_EQUAL(learn(&token, 1, 1, &object), CKR_OK);
 	list = object_list(&object);

@@ -13,7 +13,7 @@ static Craton__Object base_with(CK_ATTRIBUTE_TYPE type, const void *value, size_
 {
 	Craton__Object object = CRATON__OBJECT__INIT;
 	struct attribute_list list = { NULL, 0 };
-	attribute_list_set(&list, type, value, size);
+	CHECK_EQUAL(attribute_list_set(&list, type, value, size), ERR_OK);
 	object_take_list(&object, &list);
 	return object;
 }

@@ -46,9 +46,9 @@ static Craton__Object public_key(void)
 {
 	Craton__Object object = CRATON__OBJECT__INIT;
 	struct attribute_list list = { NULL, 0 };
-	attribute_list_set_ulong(&list, CKA_CLASS, CKO_PUBLIC_KEY);
-	attribute_list_set_ulong(&list, CKA_KEY_TYPE, CKK_EC_EDWARDS);
-	attribute_list_set(&list, CKA_EC_PARAMS, ED25519, 5);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_CLASS, CKO_PUBLIC_KEY), ERR_OK);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_KEY_TYPE, CKK_EC_EDWARDS), ERR_OK);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_EC_PARAMS, ED25519, 5), ERR_OK);
 	object_take_list(&object, &list);
 	return object;
 }
@@ -68,7 +68,7 @@ static void what_others_make_such_a_token_can_load(void)
 	Craton__Object object = public_key();
 	struct attribute_list list = object_list(&object);
 	CK_OBJECT_HANDLE key = 0;
-	attribute_list_set(&list, CKA_EC_POINT, octets, sizeof octets);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_EC_POINT, octets, sizeof octets), ERR_OK);
 	object_take_list(&object, &list);
 	CU_ASSERT_EQUAL(load_public_key(&(struct module){ .p11 = &token }, 1, &object, &key),
 	                CKR_OK);

@@ -220,9 +220,11 @@ static CK_RV import_form(const struct known_pair *it, enum key_form form, Craton
 	struct attribute_list secret = { 0 };
 	object_set_number(object, CKA_PARAMETER_SET, it->set->value);
 	if (form & FORM_SEED)
-		attribute_list_set(&secret, CKA_SEED, it->seed.data, it->seed.size);
+		CHECK_EQUAL(attribute_list_set(&secret, CKA_SEED, it->seed.data, it->seed.size),
+		            ERR_OK);
 	if (form & FORM_VALUE)
-		attribute_list_set(&secret, CKA_VALUE, it->value.data, it->value.size);
+		CHECK_EQUAL(attribute_list_set(&secret, CKA_VALUE, it->value.data, it->value.size),
+		            ERR_OK);
 	CK_RV rv = seal_import(shop.domain, &secret, object);
 	attribute_list_finish(&secret);
 	return rv;

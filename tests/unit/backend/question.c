@@ -25,15 +25,21 @@ static struct attribute_list describe_key(const struct key *key)
 	struct attribute_list list = { 0 };
 	bool has_set = key_type_find(key->type)->layout == KEY_LAYOUT_PARAMETER_SET,
 	     is_pair = has_set || key->type == CKK_RSA || key->curve.size;
-	attribute_list_set_ulong(&list, CKA_CLASS, is_pair ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
-	attribute_list_set_ulong(&list, CKA_KEY_TYPE, key->type);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_CLASS,
+	                                     is_pair ? CKO_PRIVATE_KEY : CKO_SECRET_KEY),
+	            ERR_OK);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_KEY_TYPE, key->type), ERR_OK);
 	if (key->curve.size)
-		attribute_list_set(&list, CKA_EC_PARAMS, key->curve.data, key->curve.size);
+		CHECK_EQUAL(
+			attribute_list_set(&list, CKA_EC_PARAMS, key->curve.data, key->curve.size),
+			ERR_OK);
 	else if (has_set)
-		attribute_list_set_ulong(&list, CKA_PARAMETER_SET, key->size);
+		CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_PARAMETER_SET, key->size), ERR_OK);
 	else if (key->size)
-		attribute_list_set_ulong(&list, is_pair ? CKA_MODULUS_BITS : CKA_VALUE_LEN,
-		                         is_pair ? 8 * key->size : key->size);
+		CHECK_EQUAL(attribute_list_set_ulong(&list,
+		                                     is_pair ? CKA_MODULUS_BITS : CKA_VALUE_LEN,
+		                                     is_pair ? 8 * key->size : key->size),
+		            ERR_OK);
 	return list;
 }
 
@@ -163,8 +169,8 @@ static struct attribute_list describe_request(struct key_request request, bool s
 		           example->curve };
 	struct attribute_list list = describe_key(&key);
 	if (request.type == CKK_DSA || request.type == CKK_DH) {
-		attribute_list_set(&list, CKA_PRIME, zeros, 128);
-		attribute_list_set(&list, CKA_SUBPRIME, zeros, 20);
+		CHECK_EQUAL(attribute_list_set(&list, CKA_PRIME, zeros, 128), ERR_OK);
+		CHECK_EQUAL(attribute_list_set(&list, CKA_SUBPRIME, zeros, 20), ERR_OK);
 	}
 	return list;
 }

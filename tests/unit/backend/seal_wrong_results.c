@@ -478,7 +478,7 @@ static CK_RV extract_source(void)
 	struct placement *placement = NULL;
 	struct placement_result result = { .outcome = PLACEMENT_FAILED };
 	if (placement_begin(shop.domain, &journal, false, &placement, NULL) == ERR_OK)
-		placement_add(placement, source, &result, NULL);
+		CHECK_EQUAL(placement_add(placement, source, &result, NULL), ERR_OK);
 
 	placement_end(placement);
 	journal_close(&journal);

@@ -163,7 +163,7 @@ static void *start_program(void *context)
 		                        .context = context };
 	struct worker_end end;
 	struct complaint why;
-	worker_run(&job, &end, &why);
+	(void)worker_run(&job, &end, &why);
 	return NULL;
 }
 

@@ -22,7 +22,7 @@ static void a_complaint_returns_its_error(void)
 static void a_long_complaint_is_cut(void)
 {
 	struct complaint complaint;
-	complain(&complaint, ERR_IO, "%2000d", 1);
+	complaint_set(&complaint, "%2000d", 1);
 	CU_ASSERT_EQUAL(strlen(complaint.text), sizeof complaint.text - 1);
 }
 

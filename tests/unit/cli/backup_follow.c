@@ -345,7 +345,7 @@ static void thinning_keeps_the_only_sound_backup(void)
 				flip_late_bit(files[i]);
 		}
 
-		backup_folder_thin("saved", &cluster, 1, NULL);
+		(void)backup_folder_thin("saved", &cluster, 1, NULL);
 		CU_ASSERT_TRUE(path_exists(files[sound]));
 	}
 }

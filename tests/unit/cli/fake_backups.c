@@ -151,7 +151,7 @@ static void read_piece(struct backup_node *node, struct fake_call *call,
 static void end_backup(struct backup_node *node, const Craton__BackupEnd *request)
 {
 	if (*request->failure) {
-		complain(&node->failure, ERR_OK, "%s", request->failure);
+		complaint_set(&node->failure, "%s", request->failure);
 		return;
 	}
 

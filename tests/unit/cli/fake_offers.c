@@ -135,10 +135,10 @@ static void attach_keys(const char *name, const Craton__KeyAttach *request, Crat
 static void describe_key(const struct fake_offer *offer, Craton__InventoryEntry *entry)
 {
 	struct attribute_list attributes = { NULL, 0 };
-	attribute_list_set(&attributes, CKA_LABEL, offer->label, strlen(offer->label));
-	attribute_list_set(&attributes, CKA_ID, &offer->id, offer->id != 0);
-	attribute_list_set_ulong(&attributes, CKA_CLASS,
-	                         offer->is_secret ? CKO_SECRET_KEY : CKO_PRIVATE_KEY);
+	(void)attribute_list_set(&attributes, CKA_LABEL, offer->label, strlen(offer->label));
+	(void)attribute_list_set(&attributes, CKA_ID, &offer->id, offer->id != 0);
+	(void)attribute_list_set_ulong(&attributes, CKA_CLASS,
+	                               offer->is_secret ? CKO_SECRET_KEY : CKO_PRIVATE_KEY);
 	entry->attributes = attributes.items;
 	entry->n_attributes = attributes.count;
 

@@ -106,7 +106,7 @@ static Craton__Renewal *describe_renewal(struct fake_call *call)
 {
 	struct renewal_claim claim;
 	Craton__Renewal *renewal = create_message(call, &craton__renewal__descriptor);
-	renewal_request_verify(fake_renewal.request, &claim, NULL);
+	(void)renewal_request_verify(fake_renewal.request, &claim, NULL);
 	renewal->holder = describe_key(call, &claim.holder.key);
 	renewal->successor = describe_key(call, &claim.next_forms);
 	renewal->request = fake_renewal.answer ? NULL : fake_renewal.request;

@@ -51,7 +51,7 @@ static void reply_page(struct fake_call *call, const Craton__AuditRead *query, C
 	page->records = fake_alloc(call, PAGE_SIZE * sizeof(Craton__AuditRecord *));
 	page->first = trail.pruned[query->chain] + 1;
 	page->after = query->after < page->first ? page->first - 1 : query->after;
-	audit_filter_init(&filter, query->filter);
+	(void)audit_filter_init(&filter, query->filter);
 	while (page->n_records < PAGE_SIZE && page->after < trail.last[query->chain]) {
 		page->records[page->n_records] = &trail.records[query->chain][++page->after];
 		page->n_records += audit_filter_matches(&filter, page->records[page->n_records]);

@@ -265,7 +265,7 @@ static void openssh_key_gives_the_public_line_of_ssh_keygen(void)
 		buf_init(&line, PUBLIC_KEY_TEXT_SIZE_MAX);
 		CU_ASSERT_EQUAL_FATAL(key_file_read(&key, &complaint), ERR_OK);
 		CHECK_EQUAL(key_parts_describe_public(key.key, "f", &object, &complaint), ERR_OK);
-		attribute_list_set(&object, CKA_LABEL, "a\nb", 3);
+		CHECK_EQUAL(attribute_list_set(&object, CKA_LABEL, "a\nb", 3), ERR_OK);
 		CHECK_EQUAL(public_key_write_ssh(&object, &line, &complaint), ERR_OK);
 		buf_add_u8(&line, 0);
 		snprintf(expected, sizeof expected, "%s a\\x0ab\n", cases[i][1]);

@@ -54,7 +54,7 @@ static void reply_meet(struct fake_call *call, Craton__Reply *reply)
 {
 	struct buf csr;
 	buf_init(&csr, PKI_CSR_SIZE_MAX);
-	pki_csr_create(cluster.reported_key, &node_b, &csr, NULL);
+	CHECK_EQUAL(pki_csr_create(cluster.reported_key, &node_b, &csr, NULL), ERR_OK);
 	reply->body_case = CRATON__REPLY__BODY_MEMBER_MEET;
 	reply->member_meet = fake_alloc(call, sizeof *reply->member_meet);
 	craton__member_meet_reply__init(reply->member_meet);
@@ -206,10 +206,11 @@ static void set_up(void)
 	snprintf(code_file, sizeof code_file, "%s/code", folder);
 	snprintf(out_file, sizeof out_file, "%s/out", folder);
 	snprintf(socket_path, sizeof socket_path, "%s/a", folder);
-	file_write(
-		conf, text,
-		(size_t)snprintf(text, sizeof text, "[member a]\naddress = unix:%s\n", socket_path),
-		0600);
+	CHECK_EQUAL(file_write(conf, text,
+	                       (size_t)snprintf(text, sizeof text,
+	                                        "[member a]\naddress = unix:%s\n", socket_path),
+	                       0600),
+	            ERR_OK);
 	setenv("CRATON_TOKEN_SO_PIN", "87654321", 1);
 	stepped_clock_expire_waits(true);
 	node = fake_node_start("a", socket_path, answer_request, NULL);

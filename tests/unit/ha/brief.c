@@ -4,10 +4,10 @@
 static struct attribute_list key_attributes(uint64_t type)
 {
 	struct attribute_list list = { NULL, 0 };
-	attribute_list_set_ulong(&list, CKA_CLASS, CKO_PRIVATE_KEY);
-	attribute_list_set_ulong(&list, CKA_KEY_TYPE, type);
-	attribute_list_set(&list, CKA_EC_PARAMS, "parameters", 10);
-	attribute_list_set(&list, CKA_ALLOWED_MECHANISMS, NULL, 0);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_CLASS, CKO_PRIVATE_KEY), ERR_OK);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_KEY_TYPE, type), ERR_OK);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_EC_PARAMS, "parameters", 10), ERR_OK);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_ALLOWED_MECHANISMS, NULL, 0), ERR_OK);
 	return list;
 }
 
@@ -53,7 +53,7 @@ static void each_attribute_counts_for_the_hash(void)
 {
 	struct attribute_list list = key_attributes(CKK_EC);
 	uint64_t before = brief_hash(list.items, list.count);
-	attribute_list_set(&list, CKA_EC_PARAMS, "parameterS", 10);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_EC_PARAMS, "parameterS", 10), ERR_OK);
 	uint64_t after = brief_hash(list.items, list.count);
 	CU_ASSERT_NOT_EQUAL(before, after);
 	CU_ASSERT_NOT_EQUAL(brief_hash(list.items, list.count - 1), after);

@@ -294,7 +294,7 @@ static void *turn_one_away(void *listening)
 		return NULL;
 	if (call_receive(channel, FRAME_SIZE_MAX_EARLY, DEADLINE_NEVER, PATIENCE_MS, &request) ==
 	    ERR_OK) {
-		call_answer(channel, &reply, DEADLINE_NEVER);
+		(void)call_answer(channel, &reply, DEADLINE_NEVER);
 		request_free(request);
 	}
 	channel_close(channel);

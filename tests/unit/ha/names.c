@@ -94,7 +94,7 @@ static void last_result_is_used_during_the_next_look_up(void)
 {
 	start_server(1);
 	struct names *names = names_of("slow.test", true);
-	names_resolve(names, &where);
+	(void)names_resolve(names, &where);
 	AWAIT("the end of the look-up", is_readable(names_fd(names)));
 	CU_ASSERT_EQUAL(names_resolve(names, &where), ERR_OK);
 	CU_ASSERT_EQUAL(where.count, 1);
@@ -109,10 +109,10 @@ static void unknown_host_is_looked_up_again(void)
 {
 	start_server(2);
 	struct names *names = names_of("nowhere.test", true);
-	names_resolve(names, &where);
+	(void)names_resolve(names, &where);
 	AWAIT("the end of the look-up", is_readable(names_fd(names)));
 	CU_ASSERT_EQUAL(names_result(names, &where), ERR_NOT_FOUND);
-	names_resolve(names, &where);
+	(void)names_resolve(names, &where);
 	names_destroy(names);
 	stop_server(2);
 }
@@ -146,7 +146,7 @@ static void destroying_does_not_wait_for_the_name_server(void)
 {
 	start_server(0);
 	struct names *names = names_of("slow.test", true);
-	names_resolve(names, &where);
+	(void)names_resolve(names, &where);
 	names_destroy(names);
 	CU_ASSERT_EQUAL(atomic_load(&answered), 0);
 	stop_server(1);
@@ -156,7 +156,7 @@ static void interrupt_ends_the_wait_for_a_name(void)
 {
 	start_server(0);
 	struct names *names = names_of("slow.test", true);
-	names_resolve(names, &where);
+	(void)names_resolve(names, &where);
 	names_interrupt(names);
 	AWAIT("the end of the look-up", is_readable(names_fd(names)));
 	CU_ASSERT_EQUAL(names_result(names, &where), ERR_CLOSED);
@@ -169,7 +169,7 @@ static void name_is_resolved_although_the_application_closed_the_descriptor(void
 {
 	start_server(0);
 	struct names *names = names_of("slow.test", true);
-	names_resolve(names, &where);
+	(void)names_resolve(names, &where);
 	int number = names_fd(names), file = open("/dev/null", O_RDONLY | O_CLOEXEC);
 	CU_ASSERT_EQUAL(dup2(file, number), number);
 	CU_ASSERT_EQUAL(names_result(names, &where), ERR_OK);

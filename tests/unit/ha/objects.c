@@ -28,14 +28,14 @@ static CK_OBJECT_HANDLE learn_list(struct objects *objects, uint8_t n, struct at
 static CK_OBJECT_HANDLE learn(struct objects *objects, uint8_t n, const char *label, uint64_t index)
 {
 	struct attribute_list list = { NULL, 0 };
-	attribute_list_set(&list, CKA_LABEL, label, strlen(label));
+	CHECK_EQUAL(attribute_list_set(&list, CKA_LABEL, label, strlen(label)), ERR_OK);
 	return learn_list(objects, n, &list, index);
 }
 
 static CK_OBJECT_HANDLE learn_private(struct objects *objects, uint8_t n, uint64_t index)
 {
 	struct attribute_list list = { NULL, 0 };
-	attribute_list_set_bool(&list, CKA_PRIVATE, true);
+	CHECK_EQUAL(attribute_list_set_bool(&list, CKA_PRIVATE, true), ERR_OK);
 	return learn_list(objects, n, &list, index);
 }
 
@@ -45,7 +45,7 @@ static Craton__Object *make_carried(uint8_t n, bool is_private)
 	struct attribute_list list = { NULL, 0 };
 	Craton__Object *object = malloc(sizeof *object);
 	craton__object__init(object);
-	attribute_list_set_bool(&list, CKA_PRIVATE, is_private);
+	CHECK_EQUAL(attribute_list_set_bool(&list, CKA_PRIVATE, is_private), ERR_OK);
 	object->id = (ProtobufCBinaryData){ ID_SIZE, malloc(ID_SIZE) };
 	memcpy(object->id.data, id.bytes, ID_SIZE);
 	object->attributes = list.items;
@@ -248,14 +248,14 @@ static void session_objects_must_have_every_attribute_searched_for(void)
 	size_t count;
 	objects_carry(objects, 10, make_carried(2, true), 3);
 	learn(objects, 3, "stored", 3);
-	attribute_list_set_bool(&closed, CKA_PRIVATE, true);
+	CHECK_EQUAL(attribute_list_set_bool(&closed, CKA_PRIVATE, true), ERR_OK);
 	CU_ASSERT_EQUAL(objects_find_carried(objects, &all, true, &handles, &count), ERR_OK);
 	CU_ASSERT_EQUAL(count, 2);
 	free(handles);
-	objects_find_carried(objects, &all, false, &handles, &count);
+	(void)objects_find_carried(objects, &all, false, &handles, &count);
 	CU_ASSERT(count == 1 && handles[0] == one);
 	free(handles);
-	objects_find_carried(objects, &closed, true, &handles, &count);
+	(void)objects_find_carried(objects, &closed, true, &handles, &count);
 	CU_ASSERT_EQUAL(count, 1);
 	free(handles);
 	attribute_list_finish(&closed);
@@ -314,7 +314,7 @@ static void found_object_takes_at_most_256_bytes(void)
 	Craton__ObjectBrief brief = CRATON__OBJECT_BRIEF__INIT;
 	struct objects *objects = objects_create();
 	for (CK_ATTRIBUTE_TYPE type = CKA_ENCRYPT; type <= CKA_DERIVE; type++)
-		attribute_list_set_bool(&list, type, true);
+		CHECK_EQUAL(attribute_list_set_bool(&list, type, true), ERR_OK);
 	brief.attributes = list.items;
 	brief.n_attributes = list.count;
 	struct mallinfo2 before = mallinfo2();
@@ -333,7 +333,7 @@ static struct iv_counters *carry_aes_key(struct objects *objects, uint8_t n, con
 {
 	Craton__Object *carried = make_carried(n, false);
 	struct attribute_list list = { carried->attributes, carried->n_attributes };
-	attribute_list_set_ulong(&list, CKA_KEY_TYPE, CKK_AES);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_KEY_TYPE, CKK_AES), ERR_OK);
 	carried->attributes = list.items;
 	carried->n_attributes = list.count;
 	carried->sealed = malloc(sizeof *carried->sealed);

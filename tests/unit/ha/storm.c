@@ -244,7 +244,7 @@ static void *say_half_a_word(void *argument)
 	reply.hello = &hello;
 	for (int i = 0; i < 2 && call_receive(channel, FRAME_SIZE_MAX, deadline_in(PATIENCE_MS), PATIENCE_MS, &request) == ERR_OK; i++) {
 		if (i == 0)
-			call_answer(channel, &reply, deadline_in(PATIENCE_MS));
+			(void)call_answer(channel, &reply, deadline_in(PATIENCE_MS));
 		else
 			send(channel_fd(channel), "\0\0\1\0\2half", 9, MSG_NOSIGNAL);
 		request_free(request);

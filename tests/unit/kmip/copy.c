@@ -140,7 +140,9 @@ static void change_compared_value(void *context)
 {
 	(void)context;
 	if (fake.value_reads)
-		attribute_list_set(&fake.objects[1], CKA_VALUE, VALUE_B, strlen(VALUE_B));
+		CHECK_EQUAL(
+			attribute_list_set(&fake.objects[1], CKA_VALUE, VALUE_B, strlen(VALUE_B)),
+			ERR_OK);
 }
 
 static void copy_with_another_value_fails_its_check(void)

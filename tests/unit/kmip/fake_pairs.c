@@ -24,8 +24,8 @@ static void store_parts(const EVP_PKEY *key, bool is_private, struct attribute_l
 		abort();
 
 	for (size_t i = 0; i < parts.count; i++)
-		attribute_list_set(object, parts.list[i].type, parts.list[i].pValue,
-		                   parts.list[i].ulValueLen);
+		(void)attribute_list_set(object, parts.list[i].type, parts.list[i].pValue,
+		                         parts.list[i].ulValueLen);
 
 	pair_parts_finish(&parts);
 }

@@ -280,12 +280,13 @@ static CK_RV add_object(const CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_
 	struct attribute_list *object = &fake.objects[*handle];
 	char id[ID_TEXT_SIZE];
 	snprintf(id, sizeof id, "%032lu", *handle);
-	attribute_list_set(object, CKA_UNIQUE_ID, id, strlen(id));
+	(void)attribute_list_set(object, CKA_UNIQUE_ID, id, strlen(id));
 
 	if (attribute_list_ulong(object, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY &&
 	    !attribute_list_get(object, CKA_VALUE))
-		attribute_list_set(object, CKA_VALUE, generated,
-		                   attribute_list_ulong(object, CKA_VALUE_LEN, 0) == 16 ? 16 : 32);
+		(void)attribute_list_set(object, CKA_VALUE, generated,
+		                         attribute_list_ulong(object, CKA_VALUE_LEN, 0) == 16 ? 16
+		                                                                              : 32);
 
 	return CKR_OK;
 }

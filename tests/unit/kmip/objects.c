@@ -270,10 +270,12 @@ static void other_clients_objects_are_invisible(void)
 	uint8_t damaged[KMIP_HEAD_SIZE + 8];
 	memcpy(damaged, attribute_list_bytes(&fake.objects[1], CKA_CRATON_KMIP).data,
 	       sizeof damaged);
-	attribute_list_set(&fake.objects[1], CKA_CRATON_KMIP, damaged, sizeof damaged);
+	CHECK_EQUAL(attribute_list_set(&fake.objects[1], CKA_CRATON_KMIP, damaged, sizeof damaged),
+	            ERR_OK);
 	attribute_list_remove(&fake.objects[2], CKA_CRATON_KMIP);
-	attribute_list_set_bool(&fake.objects[3], CKA_PRIVATE, false);
-	attribute_list_set_ulong(&fake.objects[4], CKA_KEY_TYPE, CKK_VENDOR_DEFINED);
+	CHECK_EQUAL(attribute_list_set_bool(&fake.objects[3], CKA_PRIVATE, false), ERR_OK);
+	CHECK_EQUAL(attribute_list_set_ulong(&fake.objects[4], CKA_KEY_TYPE, CKK_VENDOR_DEFINED),
+	            ERR_OK);
 	CHECK_REPLY(LOCATE, "", ID(5));
 	CHECK_FAILURE(GET, ID(2), ITEM_NOT_FOUND);
 	CHECK_FAILURE(DESTROY, ID(2), ITEM_NOT_FOUND);

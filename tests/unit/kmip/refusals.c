@@ -364,7 +364,8 @@ static void stored_digest_of_a_long_closed_key_is_hidden(void)
 	                " KEY_FORMAT=1} [x-old]=yes",
 	                &record);
 	ttlv_end(&record, KMIP_HEAD_SIZE + TTLV_HEAD_SIZE);
-	attribute_list_set(&fake.objects[1], CKA_CRATON_KMIP, record.data, record.size);
+	CHECK_EQUAL(attribute_list_set(&fake.objects[1], CKA_CRATON_KMIP, record.data, record.size),
+	            ERR_OK);
 	buf_finish(&record);
 
 	CHECK_REPLY(GET_ATTRIBUTES, ID(1) " ATTRIBUTE_NAME=Digest", ID(1));
@@ -386,10 +387,10 @@ static void damaged_object_is_not_returned(void)
 	CHECK_REPLY(REGISTER, RSA_PUBLIC("", VALID_NUMBERS), ID(1));
 	CHECK_REPLY(REGISTER, RSA_PUBLIC("", VALID_NUMBERS), ID(2));
 
-	attribute_list_set(&fake.objects[1], CKA_MODULUS, "a", 1);
+	CHECK_EQUAL(attribute_list_set(&fake.objects[1], CKA_MODULUS, "a", 1), ERR_OK);
 	CHECK_TWINS(GET, "*", ID(1), ID(2), GENERAL_FAILURE, "cannot encode");
 
-	attribute_list_set(&fake.objects[1], CKA_CRATON_KMIP, "a", 1);
+	CHECK_EQUAL(attribute_list_set(&fake.objects[1], CKA_CRATON_KMIP, "a", 1), ERR_OK);
 	CHECK_FAILURE(GET, ID(1), ITEM_NOT_FOUND);
 }
 

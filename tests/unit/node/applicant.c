@@ -190,9 +190,9 @@ static void *run_relay(void *listening)
 	tls_get_credentials(applicant.provisional_tls, &own);
 	SSL_CTX_use_certificate(context, sk_X509_value(own.chain, 0));
 	SSL_CTX_use_PrivateKey(context, own.key);
-	socket_wait(*(int *)listening, POLLIN, deadline_in(PATIENCE_MS));
+	(void)socket_wait(*(int *)listening, POLLIN, deadline_in(PATIENCE_MS));
 	int to_sponsor = accept4(*(int *)listening, NULL, NULL, SOCK_CLOEXEC);
-	address_connect(&config.raft_listen, deadline_in(PATIENCE_MS), &to_host);
+	(void)address_connect(&config.raft_listen, deadline_in(PATIENCE_MS), &to_host);
 	SSL *const sides[] = { start_relay_side(context, to_sponsor, SSL_accept),
 		               start_relay_side(context, to_host, SSL_connect) };
 	forward_records(sides);

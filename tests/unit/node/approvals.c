@@ -27,7 +27,7 @@ static Craton__Fault send_request(struct talk *sender, Craton__Request *request)
 	waiting_act = reply->body_case == CRATON__REPLY__BODY_WAITING_ACT ? reply->waiting_act->id
 	                                                                  : 0;
 	CHECK_EQUAL(strstr(reply->complaint, "craton approve ") != NULL, waiting_act != 0);
-	complain(&last_complaint, ERR_OK, "%s", reply->complaint);
+	complaint_set(&last_complaint, "%s", reply->complaint);
 	reply_free(reply);
 	return fault;
 }
@@ -134,7 +134,7 @@ static Craton__Fault take_approval_of(const char *words)
 	CK_RV rv = approval_take(&context, words, false, NULL);
 	Craton__Fault fault = reply.fault;
 	CHECK_EQUAL(rv == CKR_OK, fault == CRATON__FAULT__FAULT_NONE);
-	complain(&last_complaint, ERR_OK, "%s", reply.complaint);
+	complaint_set(&last_complaint, "%s", reply.complaint);
 	context_clear_fault(&context);
 	return fault;
 }

@@ -360,7 +360,7 @@ void fake_suspend(bool is_suspended, bool defers)
 bool consensus_is_suspended(struct consensus *consensus, struct complaint *why)
 {
 	(void)consensus;
-	complain(why, ERR_IO, "%s", fake.is_suspended ? "log.db: the disk is full" : "");
+	complaint_set(why, "%s", fake.is_suspended ? "log.db: the disk is full" : "");
 	return fake.is_suspended;
 }
 

@@ -94,7 +94,7 @@ static void clear_cluster_record(const struct node_house *house)
 	struct complaint ignored;
 	struct token *token = NULL;
 	if (token_open(&config, &token, &ignored) == ERR_OK)
-		cluster_record_write(token, &(struct id){ { 0 } }, &ignored);
+		CHECK_EQUAL(cluster_record_write(token, &(struct id){ { 0 } }, &ignored), ERR_OK);
 	token_close(token);
 }
 

@@ -49,10 +49,11 @@ static Craton__Object *make_resident_key(void)
 		                             { CKA_COPYABLE, false }, { CKA_DESTROYABLE, false },
 		                             { CKA_ENCRYPT, true } };
 	struct attribute_list attributes = { NULL, 0 };
-	attribute_list_set_ulong(&attributes, CKA_CLASS, CKO_SECRET_KEY);
-	attribute_list_set_ulong(&attributes, CKA_KEY_TYPE, CKK_AES);
+	CHECK_EQUAL(attribute_list_set_ulong(&attributes, CKA_CLASS, CKO_SECRET_KEY), ERR_OK);
+	CHECK_EQUAL(attribute_list_set_ulong(&attributes, CKA_KEY_TYPE, CKK_AES), ERR_OK);
 	for (size_t i = 0; i < COUNT(flags); i++)
-		attribute_list_set_bool(&attributes, flags[i].type, flags[i].value);
+		CHECK_EQUAL(attribute_list_set_bool(&attributes, flags[i].type, flags[i].value),
+		            ERR_OK);
 
 	struct slot_record slot;
 	Craton__ResidentRecord record = CRATON__RESIDENT_RECORD__INIT;

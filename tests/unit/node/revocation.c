@@ -45,7 +45,7 @@ static Craton__Reply *send_request(struct channel *channel, Craton__Request *req
 	Craton__Reply *reply = NULL;
 	struct id id = id_random();
 	request->request_id = (ProtobufCBinaryData){ ID_SIZE, id.bytes };
-	call(channel, request, PATIENCE_MS, DEADLINE_NEVER, &reply);
+	(void)call(channel, request, PATIENCE_MS, DEADLINE_NEVER, &reply);
 	request->request_id = (ProtobufCBinaryData){ 0, NULL };
 	return reply;
 }

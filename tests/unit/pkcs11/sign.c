@@ -167,7 +167,7 @@ static void a_key_does_what_it_may_and_a_refusal_is_checked_first(void)
 	EXPECT(C_GenerateKey(session, &generic, mute, 2, &key), CKR_OK);
 	EXPECT(C_SignInit(session, &hmac, key), CKR_KEY_FUNCTION_NOT_PERMITTED);
 	struct attribute_list list = { module.toy.objects[0]->attributes, module.toy.objects[0]->n_attributes };
-	attribute_list_set_bool(&list, CKA_SIGN, true); /* by another application */
+	CHECK_EQUAL(attribute_list_set_bool(&list, CKA_SIGN, true), ERR_OK); /* by another application */
 	EXPECT(C_SignInit(session, &hmac, key), CKR_OK);
 	module_stop();
 }

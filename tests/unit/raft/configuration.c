@@ -136,7 +136,7 @@ static void a_snapshots_particulars_come_back(void)
 	}
 	meta.configuration_index = 10; /* later than the snapshot itself */
 	buf_reset(&bytes);
-	snapshot_meta_encode(&meta, &bytes);
+	CHECK_EQUAL(snapshot_meta_encode(&meta, &bytes), ERR_OK);
 	cursor = cursor_over(bytes.data, bytes.size);
 	CU_ASSERT_EQUAL(snapshot_meta_decode(&cursor, &back), ERR_MALFORMED);
 	buf_finish(&bytes);

@@ -24,9 +24,9 @@ static void it_counts_only_when_all_that_was_committed_is_applied(void)
 	struct entry *entry = fake_command(2, 1);
 	contact_answer(world, 2, 0, 2, true);
 	CU_ASSERT_FALSE(is_in_contact(world));
-	fake_append(world, 2, 2, 1, 1, 2, &entry, 1);
+	CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 2, &entry, 1), ERR_OK);
 	CU_ASSERT_FALSE(is_in_contact(world)); /* not on its own disk yet */
-	fake_written_all(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_TRUE(is_in_contact(world));
 	fake_destroy(world);
 }
@@ -38,8 +38,8 @@ static void newer_answers_do_not_push_out_those_that_are_soon_applied(void)
 	for (uint64_t commit = 2; commit < 40; commit++)
 		contact_answer(world, 2, 0, commit, true);
 	struct entry *entry = fake_command(2, 1);
-	fake_append(world, 2, 2, 1, 1, 2, &entry, 1);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 2, &entry, 1), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_TRUE(is_in_contact(world));
 	fake_destroy(world);
 }
@@ -73,7 +73,7 @@ static void answers_of_another_term_life_or_age_are_not_taken(void)
 	struct message m = { .kind = MESSAGE_CONTACT_RESULT, .term = 2 };
 	m.contact_result.stamp = (uint64_t)world->now.ms; /* without the salt of this life */
 	m.contact_result.granted = true;
-	fake_receive(world, 2, &m);
+	CHECK_EQUAL(fake_receive(world, 2, &m), ERR_OK);
 	CU_ASSERT_FALSE(is_in_contact(world));
 	fake_pass(world, CONTACT_MS);
 	contact_answer(world, 2, 0, 1, true); /* to its newest stamp: good */
@@ -100,12 +100,12 @@ static void it_says_at_once_what_the_leader_waits_to_hear(void)
 	struct fake_world *world = contact_follower(2);
 	struct message wanted = { .kind = MESSAGE_CONTACT_WANTED, .term = 2 };
 	wanted.contact_wanted.index = 2;
-	fake_receive(world, 2, &wanted);
+	CHECK_EQUAL(fake_receive(world, 2, &wanted), ERR_OK);
 	fake_forget(world);
 	struct entry *entry = fake_command(2, 1);
-	fake_append(world, 2, 2, 1, 1, 2, &entry, 1);
+	CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 2, &entry, 1), ERR_OK);
 	CU_ASSERT_PTR_NULL(fake_last(world, MESSAGE_CONTACT, 2));
-	fake_written_all(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	const struct message *said = fake_last(world, MESSAGE_CONTACT, 2);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(said);
 	CU_ASSERT_EQUAL(said->contact.applied, 2);
@@ -119,7 +119,7 @@ static void what_is_committed_is_heard_of_in_the_leaders_first_word(void)
 	CU_ASSERT_EQUAL(driver_commit_heard(world->driver), 1);
 	contact_answer(world, 2, 0, 40, false);
 	CU_ASSERT_EQUAL(driver_commit_heard(world->driver), 40);
-	fake_append(world, 2, 2, 60, 2, 61, NULL, 0); /* refused: there is a gap before it */
+	CHECK_EQUAL(fake_append(world, 2, 2, 60, 2, 61, NULL, 0), ERR_OK); /* refused: there is a gap before it */
 	CU_ASSERT_EQUAL(driver_commit_heard(world->driver), 61);
 	CU_ASSERT_EQUAL(world->applied_index, 1);
 	fake_destroy(world);
@@ -154,8 +154,8 @@ static void a_leader_left_by_its_majority_loses_contact_and_grants_no_more(void)
 	CU_ASSERT_TRUE(is_in_contact(world));
 	for (int i = 0; i < 10; i++) {
 		fake_pass(world, CONTACT_MS / 10);
-		fake_append_result(world, 2, 0, 2); /* still a majority for the engine */
-		fake_append_result(world, 3, 0, 2);
+		CHECK_EQUAL(fake_append_result(world, 2, 0, 2), ERR_OK); /* still a majority for the engine */
+		CHECK_EQUAL(fake_append_result(world, 3, 0, 2), ERR_OK);
 		contact_say(world, 2, 2, true);
 	}
 	CU_ASSERT_TRUE(driver_leads(world->driver));
@@ -179,7 +179,7 @@ static void strangers_and_other_terms_are_not_answered(void)
 	contact_say(world, 9, 2, true);
 	CU_ASSERT_PTR_NULL(said_to(world, 9));
 	struct message m = { .kind = MESSAGE_CONTACT, .term = 1 };
-	fake_receive(world, 2, &m);
+	CHECK_EQUAL(fake_receive(world, 2, &m), ERR_OK);
 	CU_ASSERT_PTR_NULL(said_to(world, 2));
 	fake_destroy(world);
 }
@@ -190,7 +190,7 @@ static void a_node_whose_addition_is_not_committed_is_granted_nothing(void)
 	struct fake_world *world = fake_settled_leader();
 	struct consensus_node node = fake_node(4);
 	driver_add(world->driver, world->now, 6, world->now.ms + 60000, &node);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	contact_say(world, 2, 2, true);
 	CU_ASSERT_TRUE(said_to(world, 2)->contact_result.granted);
 	contact_say(world, 4, 2, true);

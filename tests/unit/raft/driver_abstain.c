@@ -14,14 +14,14 @@ static struct fake_world *forgetful(void)
 	struct saved_state saved = fake_saved(3, 2, 2, 2);
 	world->has_forgotten = true;
 	CU_ASSERT_EQUAL_FATAL(fake_start(world, &saved, 0), ERR_OK);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	return world;
 }
 
 static void hear_heartbeat(struct fake_world *world, uint64_t from, uint64_t term)
 {
-	fake_append(world, from, term, 3, 2, 3, NULL, 0);
-	fake_settle(world);
+	CHECK_EQUAL(fake_append(world, from, term, 3, 2, 3, NULL, 0), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 }
 
 /* A leader of a term that is surely later than any before. */
@@ -36,11 +36,11 @@ static void it_neither_votes_nor_stands_for_election(void)
 	for (unsigned i = 0; i < 10; i++)
 		fake_pass(world, ELECTION_MS);
 	CU_ASSERT_EQUAL(fake_count(world, MESSAGE_VOTE, 2), 0);
-	fake_vote(world, 2, 9, 50, 8, true);
-	fake_vote(world, 2, 9, 50, 8, false);
+	CHECK_EQUAL(fake_vote(world, 2, 9, 50, 8, true), ERR_OK);
+	CHECK_EQUAL(fake_vote(world, 2, 9, 50, 8, false), ERR_OK);
 	struct message now = { .kind = MESSAGE_TIMEOUT_NOW, .term = 2, .timeout_now = { 3, 2 } };
-	fake_receive(world, 2, &now);
-	fake_settle(world);
+	CHECK_EQUAL(fake_receive(world, 2, &now), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(fake_count(world, MESSAGE_VOTE_RESULT, 2), 0);
 	CU_ASSERT_EQUAL(fake_count(world, MESSAGE_VOTE, 2), 0);
 	CU_ASSERT_EQUAL(world->vote, 0);
@@ -58,8 +58,8 @@ static void it_tells_a_leader_nothing_but_a_later_term(void)
 	CU_ASSERT(answer->term > (uint64_t)world->now.wall_ms);
 	CU_ASSERT_EQUAL(answer->append_result.last_index, 0);
 	struct message round = { .kind = MESSAGE_ROUND, .term = 2, .round.number = 1 };
-	fake_receive(world, 2, &round);
-	fake_settle(world);
+	CHECK_EQUAL(fake_receive(world, 2, &round), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(fake_count(world, MESSAGE_ROUND_RESULT, 2), 0);
 	CU_ASSERT_EQUAL(fake_count(world, MESSAGE_CONTACT, 2), 0);
 	/* a leader in the very term that it asked for must go, too */
@@ -79,19 +79,19 @@ static void it_votes_again_once_an_entry_of_a_later_term_is_on_its_disk(void)
 	CU_ASSERT_EQUAL(world->driver->leader, 2);
 	CU_ASSERT(driver_abstains(world->driver)); /* what was committed may be missing still */
 	struct entry *old = fake_command(TERM, 1), *new = fake_command(term, 2);
-	fake_append(world, 2, term, 3, 2, 3, &old, 1);
-	fake_written_all(world);
-	fake_settle(world);
+	CHECK_EQUAL(fake_append(world, 2, term, 3, 2, 3, &old, 1), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT(driver_abstains(world->driver));
-	fake_append(world, 2, term, 4, TERM, 4, &new, 1);
-	fake_settle(world);
+	CHECK_EQUAL(fake_append(world, 2, term, 4, TERM, 4, &new, 1), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT(driver_abstains(world->driver)); /* not durable yet */
-	fake_written_all(world);
-	fake_settle(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT(!driver_abstains(world->driver));
 	fake_pass(world, 5 * ELECTION_MS);
 	fake_forget(world);
-	fake_vote(world, 3, term + 1, 5, term, false);
+	CHECK_EQUAL(fake_vote(world, 3, term + 1, 5, term, false), ERR_OK);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(fake_last(world, MESSAGE_VOTE_RESULT, 3));
 	CU_ASSERT(fake_last(world, MESSAGE_VOTE_RESULT, 3)->vote_result.granted);
 	fake_destroy(world);
@@ -115,8 +115,8 @@ static void a_copy_made_while_the_cluster_was_founded_does_not_vote(void)
 	struct saved_state saved = fake_saved(3, 0, 0, 1);
 	world->has_forgotten = true;
 	CU_ASSERT_EQUAL_FATAL(fake_start(world, &saved, 3), ERR_OK);
-	fake_vote(world, 2, 5, 1, 1, false);
-	fake_settle(world);
+	CHECK_EQUAL(fake_vote(world, 2, 5, 1, 1, false), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(fake_count(world, MESSAGE_VOTE_RESULT, 2), 0);
 	CU_ASSERT_EQUAL(world->vote, 0);
 	fake_destroy(world);
@@ -125,14 +125,14 @@ static void a_copy_made_while_the_cluster_was_founded_does_not_vote(void)
 static void say_that_it_abstains(struct fake_world *world, uint64_t from, uint64_t last)
 {
 	struct message m = { .kind = MESSAGE_ABSTAINS, .term = 1, .abstains = { last, 2 } };
-	fake_receive(world, from, &m);
-	fake_settle(world);
+	CHECK_EQUAL(fake_receive(world, from, &m), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 }
 
 static bool gets_its_vote(struct fake_world *world, uint64_t from, uint64_t term, uint64_t last)
 {
 	fake_forget(world);
-	fake_vote(world, from, term, last, 2, false);
+	CHECK_EQUAL(fake_vote(world, from, term, last, 2, false), ERR_OK);
 	const struct message *answer = fake_last(world, MESSAGE_VOTE_RESULT, from);
 	return answer && answer->vote_result.granted;
 }
@@ -203,7 +203,7 @@ static void a_cluster_of_one_goes_on(void)
 	struct saved_state saved = fake_saved(1, 2, 2, 2);
 	world->has_forgotten = true;
 	CU_ASSERT_EQUAL_FATAL(fake_start(world, &saved, 0), ERR_OK);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT(driver_leads(world->driver));
 	CU_ASSERT(!driver_abstains(world->driver));
 	fake_destroy(world);

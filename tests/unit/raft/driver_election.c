@@ -9,9 +9,9 @@
 
 static void lose(struct fake_world *world, uint64_t id)
 {
-	driver_disconnected(world->driver, world->now, id);
+	CHECK_EQUAL(driver_disconnected(world->driver, world->now, id), ERR_OK);
 	CHECK_EQUAL(driver_lost(world->driver, world->now, id), ERR_OK);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 }
 
 /* As the raft thread does: the driver runs only at the times that it asks for. */
@@ -35,12 +35,12 @@ static void reply(struct fake_world *world, uint64_t from, bool is_granted)
 	struct message m = { .kind = MESSAGE_VOTE_RESULT, .term = request->term };
 	m.vote_result.pre_vote = request->vote.pre_vote;
 	m.vote_result.granted = is_granted;
-	fake_receive(world, from, &m);
+	CHECK_EQUAL(fake_receive(world, from, &m), ERR_OK);
 }
 
 static bool ask_for_vote(struct fake_world *world, uint64_t from, bool is_pre_vote)
 {
-	fake_vote(world, from, 2, 1, 1, is_pre_vote);
+	CHECK_EQUAL(fake_vote(world, from, 2, 1, 1, is_pre_vote), ERR_OK);
 	const struct message *result = fake_last(world, MESSAGE_VOTE_RESULT, from);
 	return result && result->vote_result.granted;
 }
@@ -69,7 +69,7 @@ static void lost_leader_starts_a_pre_vote(void)
 static void closed_connection_or_lost_follower_starts_no_election(void)
 {
 	struct fake_world *world = fake_following(1);
-	driver_disconnected(world->driver, world->now, 2);
+	CHECK_EQUAL(driver_disconnected(world->driver, world->now, 2), ERR_OK);
 	lose(world, 3);
 	run_for(world, CONTACT_MS - 1);
 	CHECK_EQUAL(count_rounds(world), 0);
@@ -83,7 +83,7 @@ static void voter_is_loyal_unless_it_has_lost_the_leader_itself(void)
 	CU_ASSERT_FALSE(ask_for_vote(world, 3, true));
 	lose(world, 2);
 	CU_ASSERT_TRUE(ask_for_vote(world, 3, true));
-	fake_append(world, 2, 1, 1, 1, 1, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, 1, 1, 1, 1, NULL, 0), ERR_OK);
 	CU_ASSERT_FALSE(ask_for_vote(world, 3, true));
 	run_for(world, CONTACT_MS - 1);
 	CHECK_EQUAL(count_rounds(world), 0);
@@ -94,7 +94,7 @@ static void restarted_leader_stays_lost(void)
 {
 	struct fake_world *world = fake_following(1);
 	lose(world, 2);
-	driver_connected(world->driver, world->now, 2);
+	CHECK_EQUAL(driver_connected(world->driver, world->now, 2), ERR_OK);
 	run_for(world, SOON_MS);
 	CHECK_EQUAL(count_rounds(world), 1);
 	fake_destroy(world);
@@ -147,7 +147,7 @@ static void refused_vote_of_a_transfer_is_repeated_from_the_pre_vote(void)
 	struct message m = { .kind = MESSAGE_TIMEOUT_NOW,
 		             .term = 1,
 		             .timeout_now = { .last_index = 1, .last_term = 1 } };
-	fake_receive(world, 2, &m);
+	CHECK_EQUAL(fake_receive(world, 2, &m), ERR_OK);
 	CHECK_EQUAL(count_rounds(world), 1);
 	reply(world, 3, false);
 	run_for(world, ROUND_MS);
@@ -172,11 +172,11 @@ static void election_begins_when_the_write_ends(void)
 {
 	struct fake_world *world = fake_following(1);
 	struct entry *entry = fake_command(1, 1);
-	fake_append(world, 2, 1, 1, 1, 1, &entry, 1);
+	CHECK_EQUAL(fake_append(world, 2, 1, 1, 1, 1, &entry, 1), ERR_OK);
 	lose(world, 2);
 	run_for(world, 3 * ROUND_MS + SOON_MS);
 	CHECK_EQUAL(count_rounds(world), 0);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CHECK_EQUAL(count_rounds(world), 1);
 	fake_destroy(world);
 }
@@ -187,11 +187,11 @@ static void voter_keeps_its_turn_after_a_slow_write(void)
 	struct fake_world *world = fake_following(1);
 	struct entry *entry = fake_command(1, 1);
 	driver_decline(world->driver, true);
-	fake_append(world, 2, 1, 1, 1, 1, &entry, 1);
+	CHECK_EQUAL(fake_append(world, 2, 1, 1, 1, 1, &entry, 1), ERR_OK);
 	lose(world, 2);
 	run_for(world, ROUND_MS);
 
-	fake_written_all(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	run_for(world, 2 * TURN_MS - 1);
 	CHECK_EQUAL(count_rounds(world), 0);
 
@@ -203,7 +203,7 @@ static void voter_keeps_its_turn_after_a_slow_write(void)
 static void voter_waits_for_its_candidate_until_that_is_lost_too(void)
 {
 	struct fake_world *world = fake_follower(5, 1, 0, 1);
-	fake_append(world, 2, 1, 1, 1, 1, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, 1, 1, 1, 1, NULL, 0), ERR_OK);
 	lose(world, 2);
 	CU_ASSERT_TRUE(ask_for_vote(world, 4, true));
 	run_for(world, ROUND_MS - 1);
@@ -220,7 +220,7 @@ static void voter_waits_for_its_candidate_until_that_is_lost_too(void)
 static void voter_with_a_longer_log_lets_a_running_vote_end(void)
 {
 	struct fake_world *world = fake_follower(5, 1, 1, 1);
-	fake_append(world, 2, 1, 2, 1, 1, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, 1, 2, 1, 1, NULL, 0), ERR_OK);
 	lose(world, 2);
 	CU_ASSERT_FALSE(ask_for_vote(world, 4, false));
 	run_for(world, ROUND_MS);
@@ -255,7 +255,7 @@ static void forwarded_proposal_goes_to_the_new_leader_at_once(void)
 	struct fake_world *world = fake_following(1);
 	fake_propose(world, 1);
 	lose(world, 2);
-	fake_append(world, 3, 2, 1, 1, 1, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 3, 2, 1, 1, 1, NULL, 0), ERR_OK);
 	CHECK_EQUAL(fake_count(world, MESSAGE_FORWARD, 3), 1);
 	fake_destroy(world);
 }
@@ -264,8 +264,8 @@ static void forwarded_proposal_goes_to_the_new_leader_at_once(void)
 static void creation_waits_for_a_restarted_node_that_is_connected(void)
 {
 	struct fake_world *world = fake_settled_leader();
-	driver_connected(world->driver, world->now, 3);
-	driver_lost(world->driver, world->now, 3);
+	CHECK_EQUAL(driver_connected(world->driver, world->now, 3), ERR_OK);
+	CHECK_EQUAL(driver_lost(world->driver, world->now, 3), ERR_OK);
 	driver_spread_index(world->driver, world->now, 5, INT64_MAX, 2);
 	contact_say(world, 2, 2, true);
 	CHECK_EQUAL(world->ticket, 0);
@@ -286,7 +286,7 @@ static void lost_leader_does_not_end_the_followers_lease(void)
 static void pass_with_node_3(struct fake_world *world, int64_t ms)
 {
 	fake_pass(world, ms);
-	fake_append_result(world, 3, 0, 2);
+	CHECK_EQUAL(fake_append_result(world, 3, 0, 2), ERR_OK);
 	contact_say(world, 3, 2, true);
 }
 
@@ -305,8 +305,8 @@ static void early_leader_creates_at_once_but_waits_for_the_old_leaders_lease(voi
 	run_for(world, SOON_MS);
 	reply(world, 3, true);
 	reply(world, 3, true);
-	fake_written_all(world);
-	fake_receive(world, 3, &parted);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
+	CHECK_EQUAL(fake_receive(world, 3, &parted), ERR_OK);
 	driver_apply_barrier(world->driver, world->now, 6, INT64_MAX, 2);
 	driver_spread_index(world->driver, world->now, 5, INT64_MAX, 2);
 	pass_with_node_3(world, 0);

@@ -7,7 +7,7 @@
 static void hear_all(struct fake_world *world, unsigned voters)
 {
 	for (uint64_t id = 2; id <= voters; id++)
-		fake_append_result(world, id, 0, memory_log_last(&world->driver->log));
+		CHECK_EQUAL(fake_append_result(world, id, 0, memory_log_last(&world->driver->log)), ERR_OK);
 }
 
 static void a_learner_votes_once_it_has_caught_up(void)
@@ -21,7 +21,7 @@ static void a_learner_votes_once_it_has_caught_up(void)
 	driver_promote(world->driver, world->now, 6, world->now.ms + 60000, 4);
 	fake_followers_agree(world, 3);
 	CU_ASSERT_EQUAL(world->ticket, 5); /* node 4 has nothing yet */
-	fake_append_result(world, 4, 0, memory_log_last(&world->driver->log));
+	CHECK_EQUAL(fake_append_result(world, 4, 0, memory_log_last(&world->driver->log)), ERR_OK);
 	fake_followers_agree(world, 4);
 	CU_ASSERT_EQUAL(world->ticket, 6);
 	CU_ASSERT_EQUAL(world->result, ERR_OK);
@@ -51,9 +51,9 @@ static void what_would_harm_the_cluster_is_refused_with_a_reason(void)
 	driver_transfer(d, world->now, 5, until, 9);
 	CU_ASSERT(fake_was_refused(world, ERR_REFUSED, "no such voter"));
 	fake_pass(world, 900);
-	fake_append_result(world, 2, 0, memory_log_last(&d->log));
+	CHECK_EQUAL(fake_append_result(world, 2, 0, memory_log_last(&d->log)), ERR_OK);
 	fake_pass(world, 900); /* node 3 has been silent for long, node 2 has not */
-	fake_append_result(world, 2, 0, memory_log_last(&d->log));
+	CHECK_EQUAL(fake_append_result(world, 2, 0, memory_log_last(&d->log)), ERR_OK);
 	driver_remove(d, world->now, 5, until, 2);
 	CU_ASSERT(fake_was_refused(world, ERR_REFUSED, "no majority"));
 	driver_remove(d, world->now, 6, until, 3); /* the silent one may go */
@@ -118,9 +118,9 @@ static void a_change_ends_with_its_leadership(void)
 	struct fake_world *world = fake_settled_leader();
 	struct consensus_node four = fake_node(4);
 	driver_add(world->driver, world->now, 5, world->now.ms + 60000, &four);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(world->configuration.count, 4);
-	fake_append(world, 2, world->driver->raft.current_term + 1, 2, 2, 1, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, world->driver->raft.current_term + 1, 2, 2, 1, NULL, 0), ERR_OK);
 	CU_ASSERT(fake_was_refused(world, ERR_NOT_LEADER, "may still take effect"));
 	driver_add(world->driver, world->now, 5, world->now.ms + 60000, &four);
 	CU_ASSERT(fake_was_refused(world, ERR_NOT_LEADER, "ask node 2"));
@@ -132,8 +132,8 @@ static void a_leader_we_never_heard_of_is_followed(void)
 {
 	struct fake_world *world = fake_follower(3, 1, 0, 1);
 	struct entry *entries[] = { fake_configuration(2, 4, 0), fake_command(3, 1) };
-	fake_append(world, 4, 3, 1, 1, 3, entries, 2);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_append(world, 4, 3, 1, 1, 3, entries, 2), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_EQUAL(world->applied_index, 3);
 	CU_ASSERT_EQUAL(fake_last(world, MESSAGE_APPEND_RESULT, 4)->append_result.last_index, 3);
 	CU_ASSERT_EQUAL(world->configuration.count, 4);

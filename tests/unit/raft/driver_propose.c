@@ -8,7 +8,7 @@ static void a_proposal_is_told_when_it_is_applied(void)
 {
 	struct fake_world *world = fake_leader(3, 1, 0, 1);
 	fake_propose(world, 1);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_FALSE(fake_was_applied(world, 1)); /* one disk of three */
 	fake_followers_agree(world, 3);
 	CU_ASSERT_TRUE(fake_was_applied(world, 1));
@@ -22,9 +22,9 @@ static void proposals_of_one_turn_share_one_write(void)
 	struct fake_world *world = fake_settled_leader();
 	for (uint8_t n = 1; n <= 20; n++) {
 		struct id id = fake_request(n);
-		driver_propose(world->driver, world->now, &id, "data", 4);
+		CHECK_EQUAL(driver_propose(world->driver, world->now, &id, "data", 4), ERR_OK);
 	}
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(world->job_count, 1);
 	CU_ASSERT_EQUAL(world->jobs->count, 20);
 	CU_ASSERT_EQUAL(fake_last(world, MESSAGE_APPEND, 2)->append.count, 20);
@@ -38,17 +38,17 @@ static void a_follower_sends_proposals_to_the_leader_and_again_when_it_is_silent
 	CU_ASSERT_EQUAL(fake_count(world, MESSAGE_FORWARD, 2), 1);
 	fake_pass(world, 500);
 	CU_ASSERT_EQUAL(fake_count(world, MESSAGE_FORWARD, 2), 1);
-	fake_append(world, 2, 2, 1, 1, 1, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 1, NULL, 0), ERR_OK);
 	fake_pass(world, 500);
 	CU_ASSERT_EQUAL(fake_count(world, MESSAGE_FORWARD, 2), 2);
 	/* another leader: at once */
-	fake_append(world, 3, 3, 1, 1, 1, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 3, 3, 1, 1, 1, NULL, 0), ERR_OK);
 	CU_ASSERT_EQUAL(fake_count(world, MESSAGE_FORWARD, 3), 1);
 	/* it comes back under whatever index */
 	struct id id = fake_request(1);
 	struct entry *entry = envelope_seal(3, &id, 0, "data", 4);
-	fake_append(world, 3, 3, 1, 1, 2, &entry, 1);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_append(world, 3, 3, 1, 1, 2, &entry, 1), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_TRUE(fake_was_applied(world, 1));
 	fake_forget(world);
 	fake_pass(world, 3000);
@@ -63,7 +63,7 @@ static int64_t until_forwarded(struct fake_world *world)
 	fake_forget(world);
 	while (fake_count(world, MESSAGE_FORWARD, 2) == 0) {
 		fake_forget(world);
-		fake_append(world, 2, 2, 1, 1, 1, NULL, 0);
+		CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 1, NULL, 0), ERR_OK);
 		fake_pass(world, 100);
 	}
 	return world->now.ms - began_ms;
@@ -76,7 +76,7 @@ static void a_large_proposal_is_given_time_and_then_more(void)
 	static const uint8_t large[8 << 20];
 	struct id id = fake_request(3);
 	CU_ASSERT_EQUAL(driver_propose(world->driver, world->now, &id, large, sizeof large), ERR_OK);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(fake_count(world, MESSAGE_FORWARD, 2), 1);
 	int64_t first_ms = until_forwarded(world);
 	CU_ASSERT_TRUE(first_ms >= 1000 + 2000);
@@ -91,13 +91,13 @@ static void a_new_connection_to_the_leader_gets_all_that_waits(void)
 	fake_propose(world, 1);
 	fake_propose(world, 2);
 	driver_barrier(world->driver, world->now, 5, world->now.ms + 60000);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	fake_forget(world);
-	driver_connected(world->driver, world->now, 3); /* that one isn't meant */
-	fake_settle(world);
+	CHECK_EQUAL(driver_connected(world->driver, world->now, 3), ERR_OK); /* that one isn't meant */
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(fake_count(world, MESSAGE_FORWARD, 2), 0);
-	driver_connected(world->driver, world->now, 2);
-	fake_settle(world);
+	CHECK_EQUAL(driver_connected(world->driver, world->now, 2), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(fake_count(world, MESSAGE_FORWARD, 2), 2);
 	CU_ASSERT_PTR_NOT_NULL(fake_last(world, MESSAGE_READ, 2));
 	fake_destroy(world);
@@ -121,7 +121,7 @@ static void forward(struct fake_world *world, uint64_t from, uint8_t n)
 	struct message m = { .kind = MESSAGE_FORWARD, .term = 1 };
 	m.forward.request = fake_request(n);
 	m.forward.entry = entry_create(0, ENTRY_COMMAND, "data", 4);
-	fake_receive(world, from, &m);
+	CHECK_EQUAL(fake_receive(world, from, &m), ERR_OK);
 }
 
 static void a_leader_takes_a_request_once_while_it_is_under_way(void)
@@ -155,7 +155,7 @@ static void a_leader_that_hears_nobody_stops_taking_proposals_in(void)
 		struct id id = fake_request((uint8_t)n);
 		enum err err = driver_propose(world->driver, world->now, &id, megabyte, sizeof megabyte);
 		CU_ASSERT_EQUAL(err, ERR_OK);
-		fake_settle(world);
+		CHECK_EQUAL(fake_settle(world), ERR_OK);
 	}
 	size_t in_log = 0;
 	for (uint64_t i = 1; i <= memory_log_last(&world->driver->log); i++)
@@ -185,9 +185,9 @@ static void large_entries_travel_in_several_messages(void)
 	fake_followers_agree(world, 3);
 	for (uint8_t n = 1; n <= 4; n++) {
 		struct id id = fake_request(n);
-		driver_propose(world->driver, world->now, &id, large, sizeof large);
+		CHECK_EQUAL(driver_propose(world->driver, world->now, &id, large, sizeof large), ERR_OK);
 	}
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	uint64_t next = memory_log_last(&world->driver->log) - 3;
 	unsigned messages = 0;
 	for (size_t i = 0; i < world->sent_count; i++) {
@@ -222,15 +222,15 @@ static void a_large_entry_is_not_sent_again_with_every_heartbeat(void)
 	struct id id = fake_request(1);
 	fake_forget(world);
 	CU_ASSERT_EQUAL(driver_propose(world->driver, world->now, &id, large, sizeof large), ERR_OK);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	for (int i = 0; i < 8; i++) {
 		fake_pass(world, 100);
-		fake_append_result(world, 2, 0, 2); /* all that came before */
+		CHECK_EQUAL(fake_append_result(world, 2, 0, 2), ERR_OK); /* all that came before */
 	}
 	CU_ASSERT_EQUAL(large_appends(world, 2), 1);
 	CU_ASSERT_EQUAL(fake_last(world, MESSAGE_APPEND, 3)->append.count, 0); /* but a heartbeat is */
 	fake_forget(world);
-	driver_connected(world->driver, world->now, 3); /* it may be lost */
+	CHECK_EQUAL(driver_connected(world->driver, world->now, 3), ERR_OK); /* it may be lost */
 	fake_pass(world, 100);
 	CU_ASSERT_EQUAL(large_appends(world, 3), 1);
 	fake_destroy(world);

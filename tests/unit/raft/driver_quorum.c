@@ -22,12 +22,14 @@ static void give_votes(struct fake_world *world, uint64_t first, uint64_t last)
 {
 	for (unsigned round = 0; round < 2; round++)
 		for (uint64_t from = first; from <= last; from++)
-			fake_receive(
-				world, from,
-				&(struct message){ .kind = MESSAGE_VOTE_RESULT,
-			                           .term = 2,
-			                           .vote_result = { .granted = true,
-			                                            .pre_vote = round == 0 } });
+			CHECK_EQUAL(
+				fake_receive(world, from,
+			                     &(struct message){
+						     .kind = MESSAGE_VOTE_RESULT,
+						     .term = 2,
+						     .vote_result = { .granted = true,
+			                                              .pre_vote = round == 0 } }),
+				ERR_OK);
 }
 
 /* All nodes have its log. */
@@ -62,12 +64,13 @@ static void check_majority(void (*begin)(struct fake_world *world),
 static void begin_proposal(struct fake_world *world)
 {
 	fake_propose(world, 1);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 }
 
 static void acknowledge_log(struct fake_world *world, uint64_t from)
 {
-	fake_append_result(world, from, 0, memory_log_last(&world->driver->log));
+	CHECK_EQUAL(fake_append_result(world, from, 0, memory_log_last(&world->driver->log)),
+	            ERR_OK);
 }
 
 static bool is_applied(const struct fake_world *world)
@@ -83,7 +86,7 @@ static void entry_is_applied_only_with_more_than_half_of_the_voters(void)
 static void begin_read(struct fake_world *world)
 {
 	driver_barrier(world->driver, world->now, 5, world->now.ms + 60000);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 }
 
 static void confirm_round(struct fake_world *world, uint64_t from)
@@ -91,7 +94,7 @@ static void confirm_round(struct fake_world *world, uint64_t from)
 	struct message m = { .kind = MESSAGE_ROUND_RESULT,
 		             .term = 2,
 		             .round.number = world->driver->round };
-	fake_receive(world, from, &m);
+	CHECK_EQUAL(fake_receive(world, from, &m), ERR_OK);
 }
 
 static bool is_read(const struct fake_world *world)
@@ -134,7 +137,7 @@ static void leader_applies_no_entry_before_it_is_on_its_own_disk(void)
 	CU_ASSERT_FALSE(is_applied(world));
 	acknowledge_log(world, 3);
 	CU_ASSERT_FALSE(is_applied(world));
-	fake_written_all(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_TRUE(is_applied(world));
 	fake_destroy(world);
 }
@@ -143,9 +146,9 @@ static void follower_applies_only_entries_that_are_committed_and_on_its_disk(voi
 {
 	struct fake_world *world = fake_following(2);
 	struct entry *entries[] = { fake_command(2, 1), fake_command(2, 2) };
-	fake_append(world, 2, 2, 1, 1, 2, entries, 2);
+	CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 2, entries, 2), ERR_OK);
 	CU_ASSERT_EQUAL(world->applied_index, 1);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_EQUAL(world->applied_index, 2);
 	fake_destroy(world);
 }
@@ -156,8 +159,8 @@ static struct fake_world *start_demoted_node(void)
 {
 	struct fake_world *world = fake_follower(3, 1, 0, 1);
 	struct entry *demotion = fake_configuration(2, 3, 1);
-	fake_append(world, 2, 2, 1, 1, 1, &demotion, 1);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 1, &demotion, 1), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	fake_pass(world, 60000);
 	return world;
 }
@@ -166,7 +169,7 @@ static bool grants_vote(struct fake_world *world, uint64_t term, uint64_t last_i
                         uint64_t last_term)
 {
 	fake_forget(world);
-	fake_vote(world, 3, term, last_index, last_term, false);
+	CHECK_EQUAL(fake_vote(world, 3, term, last_index, last_term, false), ERR_OK);
 	const struct message *result = fake_last(world, MESSAGE_VOTE_RESULT, 3);
 	return result && result->vote_result.granted;
 }
@@ -208,7 +211,7 @@ static void node_cannot_request_a_vote_for_another(void)
 		.term = 2,
 		.vote = { .candidate = 2, .last_index = 9, .last_term = 1, .disrupt_leader = true }
 	};
-	fake_receive(world, 3, &m);
+	CHECK_EQUAL(fake_receive(world, 3, &m), ERR_OK);
 	CU_ASSERT_EQUAL(world->vote, 0);
 	fake_destroy(world);
 }
@@ -217,7 +220,7 @@ static void leader_starts_no_round_for_a_node_outside_its_configuration(void)
 {
 	struct fake_world *world = fake_settled_leader();
 	struct message m = { .kind = MESSAGE_READ, .term = 2, .read.number = 1 };
-	fake_receive(world, 8, &m);
+	CHECK_EQUAL(fake_receive(world, 8, &m), ERR_OK);
 	CU_ASSERT_PTR_NULL(fake_last(world, MESSAGE_ROUND, 2));
 	fake_destroy(world);
 }
@@ -253,9 +256,11 @@ static void age_configuration(struct fake_world *world)
 
 static void report_parting(struct fake_world *world, uint64_t from)
 {
-	fake_receive(
-		world, from,
-		&(struct message){ .kind = MESSAGE_PARTED, .term = 2, .parted.since_ms = 2000 });
+	CHECK_EQUAL(fake_receive(world, from,
+	                         &(struct message){ .kind = MESSAGE_PARTED,
+	                                            .term = 2,
+	                                            .parted.since_ms = 2000 }),
+	            ERR_OK);
 }
 
 static bool is_wait_shortened(const struct fake_world *world)
@@ -281,10 +286,12 @@ static void acknowledgement_of_an_earlier_term_commits_nothing(void)
 {
 	struct fake_world *world = start_leader(3);
 	begin_proposal(world);
-	fake_receive(world, 2,
-	             &(struct message){ .kind = MESSAGE_APPEND_RESULT,
-	                                .term = 1,
-	                                .append_result = { .last_index = 3, .features = 1 } });
+	CHECK_EQUAL(fake_receive(world, 2,
+	                         &(struct message){
+					 .kind = MESSAGE_APPEND_RESULT,
+					 .term = 1,
+					 .append_result = { .last_index = 3, .features = 1 } }),
+	            ERR_OK);
 	CU_ASSERT_FALSE(is_applied(world));
 	acknowledge_log(world, 2);
 	CU_ASSERT_TRUE(is_applied(world));
@@ -294,17 +301,23 @@ static void acknowledgement_of_an_earlier_term_commits_nothing(void)
 static void vote_of_an_earlier_term_does_not_count(void)
 {
 	struct fake_world *world = start_candidate(3);
-	fake_receive(world, 2,
-	             &(struct message){ .kind = MESSAGE_VOTE_RESULT,
-	                                .term = 2,
-	                                .vote_result = { .granted = true, .pre_vote = true } });
-	fake_receive(world, 2,
-	             &(struct message){
-			     .kind = MESSAGE_VOTE_RESULT, .term = 1, .vote_result.granted = true });
+	CHECK_EQUAL(fake_receive(world, 2,
+	                         &(struct message){
+					 .kind = MESSAGE_VOTE_RESULT,
+					 .term = 2,
+					 .vote_result = { .granted = true, .pre_vote = true } }),
+	            ERR_OK);
+	CHECK_EQUAL(fake_receive(world, 2,
+	                         &(struct message){ .kind = MESSAGE_VOTE_RESULT,
+	                                            .term = 1,
+	                                            .vote_result.granted = true }),
+	            ERR_OK);
 	CU_ASSERT_FALSE(driver_leads(world->driver));
-	fake_receive(world, 2,
-	             &(struct message){
-			     .kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result.granted = true });
+	CHECK_EQUAL(fake_receive(world, 2,
+	                         &(struct message){ .kind = MESSAGE_VOTE_RESULT,
+	                                            .term = 2,
+	                                            .vote_result.granted = true }),
+	            ERR_OK);
 	CU_ASSERT_TRUE(driver_leads(world->driver));
 	fake_destroy(world);
 }

@@ -7,7 +7,7 @@ static bool grants_vote(struct fake_world *world, uint64_t to, uint64_t term, ui
                         uint64_t last_term)
 {
 	fake_forget(world);
-	fake_vote(world, to, term, last_index, last_term, false);
+	CHECK_EQUAL(fake_vote(world, to, term, last_index, last_term, false), ERR_OK);
 	const struct message *result = fake_last(world, MESSAGE_VOTE_RESULT, to);
 	return result && result->vote_result.granted;
 }
@@ -17,7 +17,7 @@ static struct fake_world *restart(struct saved_state saved, bool has_forgotten)
 	struct fake_world *world = calloc(1, sizeof *world);
 	world->has_forgotten = has_forgotten;
 	CU_ASSERT_EQUAL_FATAL(fake_start(world, &saved, 0), ERR_OK);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	return world;
 }
 
@@ -35,14 +35,18 @@ static void nodes_that_have_all_forgotten_elect_the_later_term_before_the_longer
 {
 	struct fake_world *world = restart(fake_saved(3, 2, 2, 2), true);
 	for (unsigned i = 0; i < 30; i++) {
-		fake_receive(world, 2,
-		             &(struct message){ .kind = MESSAGE_ABSTAINS,
-		                                .term = 2,
-		                                .abstains = { .last_index = 9, .last_term = 2 } });
-		fake_receive(world, 3,
-		             &(struct message){ .kind = MESSAGE_ABSTAINS,
-		                                .term = 3,
-		                                .abstains = { .last_index = 2, .last_term = 3 } });
+		CHECK_EQUAL(fake_receive(world, 2,
+		                         &(struct message){
+						 .kind = MESSAGE_ABSTAINS,
+						 .term = 2,
+						 .abstains = { .last_index = 9, .last_term = 2 } }),
+		            ERR_OK);
+		CHECK_EQUAL(fake_receive(world, 3,
+		                         &(struct message){
+						 .kind = MESSAGE_ABSTAINS,
+						 .term = 3,
+						 .abstains = { .last_index = 2, .last_term = 3 } }),
+		            ERR_OK);
 		fake_pass(world, CONTACT_MS / 10);
 	}
 	CU_ASSERT_FALSE(grants_vote(world, 2, 4, 9, 2));
@@ -55,12 +59,12 @@ static void entry_that_replaces_written_ones_counts_only_once_it_is_written(void
 	struct fake_world *world = fake_following(2);
 	struct entry *old[] = { fake_command(2, 1), fake_command(2, 2) },
 		     *replacement = fake_command(3, 3);
-	fake_append(world, 2, 2, 1, 1, 1, old, 2);
-	fake_written_all(world);
-	fake_append(world, 3, 3, 1, 1, 2, &replacement, 1);
+	CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 1, old, 2), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
+	CHECK_EQUAL(fake_append(world, 3, 3, 1, 1, 2, &replacement, 1), ERR_OK);
 	CU_ASSERT_EQUAL(world->applied_index, 1);
 	fake_forget(world);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	const struct message *result = fake_last(world, MESSAGE_APPEND_RESULT, 3);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(result);
 	CU_ASSERT_EQUAL(result->append_result.last_index, 2);
@@ -71,8 +75,8 @@ static void add_learner(struct fake_world *world, uint64_t id)
 {
 	struct consensus_node node = fake_node(id);
 	driver_add(world->driver, world->now, 5, world->now.ms + 100, &node);
-	fake_settle(world);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 }
 
 static void change_of_members_waits_for_an_earlier_one_that_timed_out(void)
@@ -92,11 +96,11 @@ static void change_of_a_leader_with_another_log_does_not_confirm_the_pending_one
 	struct fake_world *world = fake_following(2);
 	struct entry *pending = fake_configuration(2, 3, 4), *later = fake_configuration(3, 3, 5),
 		     *replacement = fake_command(3, 1);
-	fake_append(world, 2, 2, 1, 1, 1, &pending, 1);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 1, &pending, 1), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_EQUAL(world->configuration.count, 4);
-	fake_append(world, 3, 3, 2, 3, 1, &later, 1);
-	fake_append(world, 3, 3, 1, 1, 1, &replacement, 1);
+	CHECK_EQUAL(fake_append(world, 3, 3, 2, 3, 1, &later, 1), ERR_OK);
+	CHECK_EQUAL(fake_append(world, 3, 3, 1, 1, 1, &replacement, 1), ERR_OK);
 	CU_ASSERT_EQUAL(world->configuration.count, 3);
 	fake_destroy(world);
 }
@@ -111,7 +115,7 @@ static void grant_with_a_stamp_from_the_future_gives_no_lease(void)
 		                 .contact_result = { .stamp = request->contact.stamp + 1,
 		                                     .commit = 1,
 		                                     .granted = true } };
-	fake_receive(world, 2, &grant);
+	CHECK_EQUAL(fake_receive(world, 2, &grant), ERR_OK);
 	CU_ASSERT_FALSE(is_in_contact(world));
 	contact_answer(world, 2, 0, 1, true);
 	CU_ASSERT_TRUE(is_in_contact(world));
@@ -121,11 +125,13 @@ static void grant_with_a_stamp_from_the_future_gives_no_lease(void)
 static void leader_does_not_believe_that_it_was_heard_in_the_future(void)
 {
 	struct fake_world *world = fake_settled_leader();
-	fake_receive(world, 2,
-	             &(struct message){
-			     .kind = MESSAGE_CONTACT,
-			     .term = 2,
-			     .contact = { .applied = 2, .heard = (uint64_t)world->now.ms + 1 } });
+	CHECK_EQUAL(fake_receive(world, 2,
+	                         &(struct message){
+					 .kind = MESSAGE_CONTACT,
+					 .term = 2,
+					 .contact = { .applied = 2,
+	                                              .heard = (uint64_t)world->now.ms + 1 } }),
+	            ERR_OK);
 	CU_ASSERT_FALSE(is_in_contact(world));
 	fake_destroy(world);
 }
@@ -134,13 +140,17 @@ static void only_reports_of_its_own_term_shorten_a_leaders_wait_for_earlier_leas
 {
 	struct fake_world *world = fake_settled_leader();
 	int64_t bound_ms = driver_contact_earlier_ms(world->driver);
-	fake_receive(
-		world, 2,
-		&(struct message){ .kind = MESSAGE_PARTED, .term = 1, .parted.since_ms = 2000 });
+	CHECK_EQUAL(fake_receive(world, 2,
+	                         &(struct message){ .kind = MESSAGE_PARTED,
+	                                            .term = 1,
+	                                            .parted.since_ms = 2000 }),
+	            ERR_OK);
 	CU_ASSERT_EQUAL(driver_contact_earlier_ms(world->driver), bound_ms);
-	fake_receive(
-		world, 2,
-		&(struct message){ .kind = MESSAGE_PARTED, .term = 2, .parted.since_ms = 2000 });
+	CHECK_EQUAL(fake_receive(world, 2,
+	                         &(struct message){ .kind = MESSAGE_PARTED,
+	                                            .term = 2,
+	                                            .parted.since_ms = 2000 }),
+	            ERR_OK);
 	CU_ASSERT_TRUE(driver_contact_earlier_ms(world->driver) < bound_ms);
 	fake_destroy(world);
 }
@@ -148,8 +158,8 @@ static void only_reports_of_its_own_term_shorten_a_leaders_wait_for_earlier_leas
 /* Commits the entry at index 2, and destroys the world. */
 static void check_stop(struct fake_world *world, struct entry *entry, enum err expected)
 {
-	fake_append(world, 2, 2, 1, 1, 2, &entry, 1);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 2, &entry, 1), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_EQUAL(fake_settle(world), expected);
 	CU_ASSERT_EQUAL(world->applied_index, 1);
 	fake_destroy(world);
@@ -176,15 +186,19 @@ static void node_stops_at_a_committed_entry_with_a_wrong_checksum(void)
 static void timeout_now_of_an_earlier_term_starts_no_election(void)
 {
 	struct fake_world *world = fake_following(2);
-	fake_receive(world, 2,
-	             &(struct message){ .kind = MESSAGE_TIMEOUT_NOW,
-	                                .term = 1,
-	                                .timeout_now = { .last_index = 1, .last_term = 1 } });
+	CHECK_EQUAL(fake_receive(world, 2,
+	                         &(struct message){
+					 .kind = MESSAGE_TIMEOUT_NOW,
+					 .term = 1,
+					 .timeout_now = { .last_index = 1, .last_term = 1 } }),
+	            ERR_OK);
 	CU_ASSERT_PTR_NULL(fake_last(world, MESSAGE_VOTE, 3));
-	fake_receive(world, 2,
-	             &(struct message){ .kind = MESSAGE_TIMEOUT_NOW,
-	                                .term = 2,
-	                                .timeout_now = { .last_index = 1, .last_term = 1 } });
+	CHECK_EQUAL(fake_receive(world, 2,
+	                         &(struct message){
+					 .kind = MESSAGE_TIMEOUT_NOW,
+					 .term = 2,
+					 .timeout_now = { .last_index = 1, .last_term = 1 } }),
+	            ERR_OK);
 	CU_ASSERT_PTR_NOT_NULL(fake_last(world, MESSAGE_VOTE, 3));
 	fake_destroy(world);
 }

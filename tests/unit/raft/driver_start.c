@@ -48,8 +48,8 @@ static void a_node_without_founders_waits_to_be_taken_in(void)
 	fake_pass(world, 10000);
 	CU_ASSERT_EQUAL(world->sent_count, 0);
 	struct entry *entries[] = { fake_configuration(1, 3, 0), fake_command(3, 1) };
-	fake_append(world, 2, 3, 0, 0, 2, entries, 2);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_append(world, 2, 3, 0, 0, 2, entries, 2), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_EQUAL(world->applied_index, 2);
 	CU_ASSERT_EQUAL(world->term, 3);
 	fake_destroy(world);
@@ -85,9 +85,9 @@ static void the_machine_is_not_given_again_what_it_has(void)
 	struct saved_state saved = fake_saved(3, 2, 5, 2); /* 2..6 */
 	world->machine_applied = 4;
 	CU_ASSERT_EQUAL(fake_start(world, &saved, 0), ERR_OK);
-	fake_append(world, 2, 2, 6, 2, 3, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, 2, 6, 2, 3, NULL, 0), ERR_OK);
 	CU_ASSERT_EQUAL(world->commands, 0);
-	fake_append(world, 2, 2, 6, 2, 6, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, 2, 6, 2, 6, NULL, 0), ERR_OK);
 	CU_ASSERT_EQUAL(world->commands, 2);
 	CU_ASSERT_EQUAL(world->machine_applied, 6);
 	fake_destroy(world);
@@ -107,10 +107,10 @@ static void an_entry_is_acknowledged_when_it_is_on_disk(void)
 {
 	struct fake_world *world = fake_following(2);
 	struct entry *entry = fake_command(2, 1);
-	fake_append(world, 2, 2, 1, 1, 2, &entry, 1);
+	CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 2, &entry, 1), ERR_OK);
 	CU_ASSERT_PTR_NULL(fake_last(world, MESSAGE_APPEND_RESULT, 2));
 	CU_ASSERT_EQUAL(world->applied_index, 1); /* committed elsewhere, but not on our own disk */
-	fake_written(world);
+	CHECK_EQUAL(fake_written(world), ERR_OK);
 	CU_ASSERT_EQUAL(fake_last(world, MESSAGE_APPEND_RESULT, 2)->append_result.last_index, 2);
 	CU_ASSERT_EQUAL(world->applied_index, 2);
 	fake_destroy(world);
@@ -122,16 +122,16 @@ static void a_write_of_an_entry_that_was_cut_and_sent_again_does_not_count(void)
 {
 	struct fake_world *world = fake_following(3);
 	struct entry *first = fake_command(3, 1), *second = fake_command(4, 2), *third = fake_command(3, 1);
-	fake_append(world, 2, 3, 1, 1, 1, &first, 1);
-	fake_append(world, 3, 4, 1, 1, 1, &second, 1);
-	fake_append(world, 2, 5, 1, 1, 1, &third, 1);
+	CHECK_EQUAL(fake_append(world, 2, 3, 1, 1, 1, &first, 1), ERR_OK);
+	CHECK_EQUAL(fake_append(world, 3, 4, 1, 1, 1, &second, 1), ERR_OK);
+	CHECK_EQUAL(fake_append(world, 2, 5, 1, 1, 1, &third, 1), ERR_OK);
 	CU_ASSERT_EQUAL(world->job_count, 3);
 	fake_forget(world);
-	fake_written(world);
-	fake_written(world);
+	CHECK_EQUAL(fake_written(world), ERR_OK);
+	CHECK_EQUAL(fake_written(world), ERR_OK);
 	CU_ASSERT_PTR_NULL(fake_last(world, MESSAGE_APPEND_RESULT, 2));
 	CU_ASSERT_EQUAL(world->driver->stored, 1);
-	fake_written(world);
+	CHECK_EQUAL(fake_written(world), ERR_OK);
 	CU_ASSERT_EQUAL(fake_last(world, MESSAGE_APPEND_RESULT, 2)->append_result.last_index, 2);
 	fake_destroy(world);
 }
@@ -140,7 +140,7 @@ static void a_write_of_an_entry_that_was_cut_and_sent_again_does_not_count(void)
 static void a_long_backlog_is_applied_in_portions(void)
 {
 	struct fake_world *world = fake_follower(3, 2, 3000, 2);
-	fake_append(world, 2, 2, 3001, 2, 3001, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, 2, 3001, 2, 3001, NULL, 0), ERR_OK);
 	CU_ASSERT_TRUE(world->applied_index < 3001);
 	unsigned portions = 1;
 	for (; driver_timeout(world->driver) <= world->now.ms && portions < 100; portions++)

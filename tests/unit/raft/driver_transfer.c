@@ -9,22 +9,22 @@ static void leadership_goes_to_one_that_answers_and_has_not_declined(void)
 	struct driver *d = world->driver;
 	uint64_t last = memory_log_last(&d->log);
 	fake_propose(world, 1);
-	fake_append_result(world, 3, 0, last + 1); /* node 3 has it all, but has been silent since */
+	CHECK_EQUAL(fake_append_result(world, 3, 0, last + 1), ERR_OK); /* node 3 has it all, but has been silent since */
 	fake_pass(world, 400);
-	fake_append_result(world, 2, 0, last);
+	CHECK_EQUAL(fake_append_result(world, 2, 0, last), ERR_OK);
 	driver_transfer(d, world->now, 5, world->now.ms + 60000, 0);
 	CU_ASSERT_EQUAL(d->transfer.to, 2);
 	driver_transfer(d, world->now, 6, world->now.ms + 60000, 0);
 	CU_ASSERT_EQUAL(world->ticket, 6);
 	CU_ASSERT_EQUAL(world->result, ERR_BUSY);
 	while (world->ticket != 5) { /* it does not keep up */
-		fake_append_result(world, 3, 0, last);
-		fake_append_result(world, 2, 0, last);
+		CHECK_EQUAL(fake_append_result(world, 3, 0, last), ERR_OK);
+		CHECK_EQUAL(fake_append_result(world, 2, 0, last), ERR_OK);
 		fake_pass(world, 100);
 	}
 	CU_ASSERT_EQUAL(world->result, ERR_TIMEOUT);
-	fake_append_result(world, 2, 0, last);
-	fake_append_result(world, 3, 0, last);
+	CHECK_EQUAL(fake_append_result(world, 2, 0, last), ERR_OK);
+	CHECK_EQUAL(fake_append_result(world, 3, 0, last), ERR_OK);
 	driver_transfer(d, world->now, 7, world->now.ms + 60000, 0);
 	CU_ASSERT_EQUAL(d->transfer.to, 3);
 	fake_destroy(world);
@@ -34,7 +34,7 @@ static void say_whether_it_declines(struct fake_world *world, uint64_t from, boo
 {
 	struct message m = { .kind = MESSAGE_CONTACT, .term = world->driver->raft.current_term };
 	m.contact.declines = declines;
-	fake_receive(world, from, &m);
+	CHECK_EQUAL(fake_receive(world, from, &m), ERR_OK);
 }
 
 /* Three leaders of which none is well would pass it round for ever. */
@@ -61,7 +61,7 @@ static void one_that_declines_is_handed_leadership_for_want_of_another(void)
 	uint64_t last = memory_log_last(&d->log);
 	say_whether_it_declines(world, 2, true);
 	fake_propose(world, 1);
-	fake_append_result(world, 2, 0, last + 1); /* node 3 lacks what node 2 has */
+	CHECK_EQUAL(fake_append_result(world, 2, 0, last + 1), ERR_OK); /* node 3 lacks what node 2 has */
 	driver_transfer(d, world->now, 5, world->now.ms + 60000, 0);
 	CU_ASSERT_EQUAL(d->transfer.to, 3);
 	fake_destroy(world);
@@ -77,14 +77,14 @@ static void a_node_that_declines_tells_the_leader_at_once(void)
 {
 	struct fake_world *world = fake_following(2);
 	driver_decline(world->driver, true);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_TRUE(fake_last(world, MESSAGE_CONTACT, 2)->contact.declines);
 	fake_forget(world);
 	driver_decline(world->driver, true); /* nothing new */
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_PTR_NULL(fake_last(world, MESSAGE_CONTACT, 2));
 	driver_decline(world->driver, false);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_FALSE(fake_last(world, MESSAGE_CONTACT, 2)->contact.declines);
 	fake_destroy(world);
 }
@@ -94,13 +94,13 @@ static void a_handover_ends_at_once_when_the_other_goes(void)
 {
 	struct fake_world *world = fake_settled_leader();
 	struct driver *d = world->driver;
-	driver_disconnected(d, world->now, 3);
+	CHECK_EQUAL(driver_disconnected(d, world->now, 3), ERR_OK);
 	driver_transfer(d, world->now, 5, world->now.ms + 60000, 0);
 	CU_ASSERT_EQUAL(d->transfer.to, 2);
-	driver_disconnected(d, world->now, 2);
+	CHECK_EQUAL(driver_disconnected(d, world->now, 2), ERR_OK);
 	CU_ASSERT(fake_was_refused(world, ERR_REFUSED, "no other voter"));
 	CU_ASSERT_TRUE(driver_may_submit(d));
-	driver_connected(d, world->now, 3);
+	CHECK_EQUAL(driver_connected(d, world->now, 3), ERR_OK);
 	driver_transfer(d, world->now, 6, world->now.ms + 60000, 0);
 	CU_ASSERT_PTR_NOT_NULL(fake_last(world, MESSAGE_TIMEOUT_NOW, 3));
 	fake_destroy(world);
@@ -112,12 +112,12 @@ static void when_the_first_goes_the_next_is_asked(void)
 	struct driver *d = world->driver;
 	driver_transfer(d, world->now, 5, world->now.ms + 60000, 0);
 	CU_ASSERT_PTR_NOT_NULL(fake_last(world, MESSAGE_TIMEOUT_NOW, 2));
-	driver_disconnected(d, world->now, 2);
-	driver_connected(d, world->now, 2); /* soon enough, but it has been asked in vain */
-	fake_settle(world);
+	CHECK_EQUAL(driver_disconnected(d, world->now, 2), ERR_OK);
+	CHECK_EQUAL(driver_connected(d, world->now, 2), ERR_OK); /* soon enough, but it has been asked in vain */
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_PTR_NOT_NULL(fake_last(world, MESSAGE_TIMEOUT_NOW, 3));
 	uint64_t last = memory_log_last(&d->log);
-	fake_append(world, 3, d->raft.current_term + 1, last, driver_term_of(d, last), last, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 3, d->raft.current_term + 1, last, driver_term_of(d, last), last, NULL, 0), ERR_OK);
 	CU_ASSERT_EQUAL(world->ticket, 5);
 	CU_ASSERT_EQUAL(world->result, ERR_OK);
 	fake_destroy(world);
@@ -130,7 +130,7 @@ static void one_asked_for_by_name_is_refused_when_it_goes(void)
 	uint64_t last = memory_log_last(&d->log);
 	driver_transfer(d, world->now, 5, world->now.ms + 60000, 2);
 	CU_ASSERT_EQUAL(d->transfer.to, 2);
-	driver_disconnected(d, world->now, 2);
+	CHECK_EQUAL(driver_disconnected(d, world->now, 2), ERR_OK);
 	CU_ASSERT(fake_was_refused(world, ERR_REFUSED, "has disconnected")); /* nobody asked for node 3 */
 	fake_propose(world, 1);
 	CU_ASSERT_EQUAL(memory_log_last(&d->log), last + 1); /* and work goes on */
@@ -142,7 +142,7 @@ static void to_one_that_has_gone_nothing_is_handed_over_by_name(void)
 {
 	struct fake_world *world = fake_settled_leader();
 	struct driver *d = world->driver;
-	driver_disconnected(d, world->now, 3);
+	CHECK_EQUAL(driver_disconnected(d, world->now, 3), ERR_OK);
 	driver_transfer(d, world->now, 5, world->now.ms + 60000, 3);
 	CU_ASSERT(fake_was_refused(world, ERR_REFUSED, "has disconnected"));
 	CU_ASSERT_EQUAL(raft_transferee(&d->raft), 0);
@@ -150,8 +150,8 @@ static void to_one_that_has_gone_nothing_is_handed_over_by_name(void)
 	uint64_t last = memory_log_last(&d->log);
 	fake_propose(world, 1);
 	CU_ASSERT_EQUAL(memory_log_last(&d->log), last + 1);
-	driver_connected(d, world->now, 3);
-	driver_disconnected(d, world->now, 2);
+	CHECK_EQUAL(driver_connected(d, world->now, 3), ERR_OK);
+	CHECK_EQUAL(driver_disconnected(d, world->now, 2), ERR_OK);
 	driver_transfer(d, world->now, 6, world->now.ms + 60000, 0);
 	CU_ASSERT_EQUAL(d->transfer.to, 3);
 	fake_destroy(world);
@@ -162,8 +162,8 @@ static void one_that_has_heard_us_since_has_not_gone(void)
 {
 	struct fake_world *world = fake_settled_leader();
 	struct driver *d = world->driver;
-	driver_disconnected(d, world->now, 2);
-	driver_disconnected(d, world->now, 3);
+	CHECK_EQUAL(driver_disconnected(d, world->now, 2), ERR_OK);
+	CHECK_EQUAL(driver_disconnected(d, world->now, 3), ERR_OK);
 	contact_say(world, 2, 0, true); /* its last words, of what it had heard before */
 	driver_transfer(d, world->now, 5, world->now.ms + 60000, 0);
 	CU_ASSERT(fake_was_refused(world, ERR_REFUSED, "no other voter"));

@@ -9,7 +9,7 @@ bool is_in_contact(const struct fake_world *world)
 struct fake_world *contact_follower(uint64_t term)
 {
 	struct fake_world *world = fake_follower(3, term, 0, 1);
-	fake_append(world, 2, term, 1, 1, 1, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, term, 1, 1, 1, NULL, 0), ERR_OK);
 	return world;
 }
 
@@ -23,7 +23,7 @@ void contact_answer(struct fake_world *world, uint64_t term, uint64_t age_ms, ui
 	m.contact_result.age_ms = age_ms;
 	m.contact_result.commit = commit;
 	m.contact_result.granted = granted;
-	fake_receive(world, 2, &m);
+	CHECK_EQUAL(fake_receive(world, 2, &m), ERR_OK);
 }
 
 void contact_say(struct fake_world *world, uint64_t from, uint64_t applied, bool heard)
@@ -32,7 +32,7 @@ void contact_say(struct fake_world *world, uint64_t from, uint64_t applied, bool
 	m.contact.stamp = 5;
 	m.contact.applied = applied;
 	m.contact.heard = heard ? (uint64_t)world->now.ms : 0;
-	fake_receive(world, from, &m);
+	CHECK_EQUAL(fake_receive(world, from, &m), ERR_OK);
 }
 
 void contact_restart_lag(struct fake_world *world, uint64_t id)
@@ -43,7 +43,7 @@ void contact_restart_lag(struct fake_world *world, uint64_t id)
 void with_node_2(struct fake_world *world, int64_t ms, uint64_t applied)
 {
 	fake_pass(world, ms);
-	fake_append_result(world, 2, 0, memory_log_last(&world->driver->log));
+	CHECK_EQUAL(fake_append_result(world, 2, 0, memory_log_last(&world->driver->log)), ERR_OK);
 	contact_say(world, 2, applied, true);
 }
 

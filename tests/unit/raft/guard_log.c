@@ -25,7 +25,7 @@ static void the_engine_calls_a_snapshot_of_an_older_term_a_success(void)
 static void the_driver_answers_an_older_term_with_nothing_but_its_own(void)
 {
 	struct fake_world *world = fake_follower(3, 5, 0, 1);
-	fake_install(world, 2, 4, 50, 4);
+	CHECK_EQUAL(fake_install(world, 2, 4, 50, 4), ERR_OK);
 	const struct message *answer = fake_last(world, MESSAGE_APPEND_RESULT, 2);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(answer);
 	CU_ASSERT_EQUAL(answer->term, 5);
@@ -34,7 +34,7 @@ static void the_driver_answers_an_older_term_with_nothing_but_its_own(void)
 	CU_ASSERT_EQUAL(world->files_discarded, 1);
 	fake_forget(world);
 	struct entry *entry = fake_command(4, 1);
-	fake_append(world, 2, 4, 0, 0, 0, &entry, 1);
+	CHECK_EQUAL(fake_append(world, 2, 4, 0, 0, 0, &entry, 1), ERR_OK);
 	answer = fake_last(world, MESSAGE_APPEND_RESULT, 2);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(answer);
 	CU_ASSERT_EQUAL(answer->append_result.last_index, 0);
@@ -61,10 +61,10 @@ static void the_driver_keeps_the_commit_index_when_a_shorter_message_comes_late(
 	struct entry *entries[4];
 	for (uint64_t i = 0; i < 4; i++)
 		entries[i] = fake_command(1, i);
-	fake_append(world, 2, 1, 1, 1, 3, entries, 4);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_append(world, 2, 1, 1, 1, 3, entries, 4), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	struct entry *again = fake_command(1, 0);
-	fake_append(world, 2, 1, 1, 1, 5, &again, 1);
+	CHECK_EQUAL(fake_append(world, 2, 1, 1, 1, 5, &again, 1), ERR_OK);
 	CU_ASSERT_EQUAL(world->driver->raft.commit_index, 3);
 	CU_ASSERT_EQUAL(world->driver->applied, 3);
 	fake_destroy(world);
@@ -100,15 +100,15 @@ static void the_driver_takes_what_lies_below_its_snapshot_as_known(void)
 	CU_ASSERT_EQUAL(world->restored, 50);
 	for (uint64_t i = 0; i < 22; i++)
 		entries[i] = fake_command(1, i);
-	fake_append(world, 2, 1, 30, 1, 1, entries, 22); /* up to 52 */
+	CHECK_EQUAL(fake_append(world, 2, 1, 30, 1, 1, entries, 22), ERR_OK); /* up to 52 */
 	CU_ASSERT_EQUAL(memory_log_last(&world->driver->log), 52);
 	CU_ASSERT_EQUAL(world->jobs->index, 51);
 	CU_ASSERT_EQUAL(world->jobs->count, 2);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_EQUAL(fake_last(world, MESSAGE_APPEND_RESULT, 2)->append_result.last_index, 52);
-	fake_append(world, 2, 1, 30, 1, 1, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, 1, 30, 1, 1, NULL, 0), ERR_OK);
 	CU_ASSERT_EQUAL(fake_last(world, MESSAGE_APPEND_RESULT, 2)->append_result.rejected, 0);
-	fake_append(world, 2, 1, 0, 0, 1, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, 1, 0, 0, 1, NULL, 0), ERR_OK);
 	CU_ASSERT_EQUAL(fake_last(world, MESSAGE_APPEND_RESULT, 2)->append_result.rejected, 0);
 	CU_ASSERT_EQUAL(memory_log_last(&world->driver->log), 52);
 	fake_destroy(world);
@@ -150,9 +150,9 @@ static void the_driver_ignores_a_rejection_of_what_is_known_to_match(void)
 {
 	struct fake_world *world = fake_settled_leader();
 	struct id id = { { 9 } };
-	fake_append_result(world, 2, 2, 1); /* of entry 2, which it has */
-	driver_propose(world->driver, world->now, &id, "x", 1);
-	fake_settle(world);
+	CHECK_EQUAL(fake_append_result(world, 2, 2, 1), ERR_OK); /* of entry 2, which it has */
+	CHECK_EQUAL(driver_propose(world->driver, world->now, &id, "x", 1), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	fake_followers_agree(world, 3);
 	raft_index match = 0;
 	CU_ASSERT_EQUAL(raft_match_index(&world->driver->raft, 2, &match), 0);
@@ -165,14 +165,14 @@ static void the_driver_ignores_a_rejection_of_what_is_known_to_match(void)
 static void the_driver_installs_one_snapshot_at_a_time(void)
 {
 	struct fake_world *world = fake_follower(3, 1, 0, 1);
-	fake_install(world, 2, 1, 50, 1);
+	CHECK_EQUAL(fake_install(world, 2, 1, 50, 1), ERR_OK);
 	CU_ASSERT_EQUAL(world->job_count, 1);
 	CU_ASSERT_EQUAL(world->jobs->kind, LOG_INSTALL);
 	CU_ASSERT_EQUAL(world->files_discarded, 0);
-	fake_install(world, 2, 1, 60, 1);
+	CHECK_EQUAL(fake_install(world, 2, 1, 60, 1), ERR_OK);
 	CU_ASSERT_EQUAL(world->job_count, 1);
 	CU_ASSERT_EQUAL(world->files_discarded, 1);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_EQUAL(world->restored, 50);
 	CU_ASSERT_EQUAL(world->driver->applied, 50);
 	CU_ASSERT_EQUAL(fake_last(world, MESSAGE_APPEND_RESULT, 2)->append_result.last_index, 50);
@@ -188,10 +188,10 @@ static struct fake_world *with_a_node_that_needs_the_snapshot(void)
 		struct message vote = { .kind = MESSAGE_VOTE_RESULT, .term = world->driver->raft.current_term + (unsigned)pre_vote };
 		vote.vote_result.granted = true;
 		vote.vote_result.pre_vote = pre_vote;
-		fake_receive(world, 2, &vote);
+		CHECK_EQUAL(fake_receive(world, 2, &vote), ERR_OK);
 	}
 	CU_ASSERT_TRUE(driver_leads(world->driver));
-	fake_written_all(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	return world;
 }
 
@@ -202,8 +202,8 @@ static unsigned snapshots_while_refusing(struct fake_world *world, int64_t ms)
 	for (int64_t until_ms = world->now.ms + ms; world->now.ms < until_ms;) {
 		const struct message *append = fake_last(world, MESSAGE_APPEND, 3);
 		if (append)
-			fake_append_result(world, 3, append->append.prev_index, 0);
-		fake_append_result(world, 2, 0, 51);
+			CHECK_EQUAL(fake_append_result(world, 3, append->append.prev_index, 0), ERR_OK);
+		CHECK_EQUAL(fake_append_result(world, 2, 0, 51), ERR_OK);
 		count += fake_count(world, MESSAGE_INSTALL, 3);
 		fake_forget(world);
 		fake_pass(world, 100);
@@ -226,13 +226,13 @@ static void the_driver_sends_a_newer_snapshot_once_the_last_is_restored(void)
 		fake_propose(world, n);
 	fake_followers_agree(world, 2);
 	driver_snapshot(world->driver, world->now, 5, world->now.ms + 5000);
-	fake_settle(world);
-	driver_snapshot_taken(world->driver, world->now, ERR_OK, world->machine_applied, malloc(1));
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
+	CHECK_EQUAL(driver_snapshot_taken(world->driver, world->now, ERR_OK, world->machine_applied, malloc(1)), ERR_OK);
 	CU_ASSERT_EQUAL(snapshots_while_refusing(world, 500), 1);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_TRUE(world->driver->log.base > 50);
 	CU_ASSERT_EQUAL(snapshots_while_refusing(world, 500), 0);
-	fake_append_result(world, 3, 0, 50);
+	CHECK_EQUAL(fake_append_result(world, 3, 0, 50), ERR_OK);
 	CU_ASSERT_EQUAL(snapshots_while_refusing(world, 1000), 1);
 	fake_destroy(world);
 }
@@ -242,7 +242,7 @@ static void the_driver_sends_a_snapshot_again_ever_more_seldom(void)
 {
 	struct fake_world *world = with_a_node_that_needs_the_snapshot();
 	CU_ASSERT_EQUAL(snapshots_while_refusing(world, 34000), 3); /* now, after 5 s, after 10 more */
-	driver_connected(world->driver, world->now, 3); /* the last is lost */
+	CHECK_EQUAL(driver_connected(world->driver, world->now, 3), ERR_OK); /* the last is lost */
 	CU_ASSERT_EQUAL(snapshots_while_refusing(world, 1000), 1);
 	fake_destroy(world);
 }
@@ -260,7 +260,7 @@ static void a_second_leader_in_our_own_term_stops_the_node(void)
 static void an_entry_in_the_place_of_a_committed_one_stops_the_node(void)
 {
 	struct fake_world *world = fake_follower(3, 1, 3, 1);
-	fake_append(world, 2, 1, 4, 1, 4, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, 1, 4, 1, 4, NULL, 0), ERR_OK);
 	CU_ASSERT_EQUAL(world->driver->applied, 4);
 	struct entry *other = fake_command(2, 8);
 	CU_ASSERT_EQUAL(fake_append(world, 3, 2, 2, 1, 0, &other, 1), ERR_DAMAGED);
@@ -270,7 +270,7 @@ static void an_entry_in_the_place_of_a_committed_one_stops_the_node(void)
 static void a_refusal_skips_the_whole_run_of_a_conflicting_term(void)
 {
 	struct fake_world *world = fake_follower(3, 4, 8, 2); /* 2..9 of term 2 */
-	fake_append(world, 2, 4, 9, 3, 1, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, 4, 9, 3, 1, NULL, 0), ERR_OK);
 	const struct message *answer = fake_last(world, MESSAGE_APPEND_RESULT, 2);
 	CU_ASSERT_EQUAL(answer->append_result.rejected, 9);
 	CU_ASSERT_EQUAL(answer->append_result.last_index, 1);

@@ -46,8 +46,8 @@ static void the_driver_confirms_a_pending_change_before_a_newer_one(void)
 {
 	struct fake_world *world = fake_follower(3, 1, 0, 1);
 	struct entry *first = fake_configuration(2, 3, 4), *second = fake_configuration(2, 4, 5);
-	fake_append(world, 2, 2, 1, 1, 1, &first, 1);
-	fake_append(world, 2, 2, 2, 2, 1, &second, 1);
+	CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 1, &first, 1), ERR_OK);
+	CHECK_EQUAL(fake_append(world, 2, 2, 2, 2, 1, &second, 1), ERR_OK);
 	CU_ASSERT_EQUAL(world->driver->raft.configuration_uncommitted_index, 3);
 	CU_ASSERT_EQUAL(world->driver->raft.configuration_committed_index, 2);
 	fake_destroy(world);
@@ -90,7 +90,7 @@ static void the_driver_commits_an_entry_of_its_term_before_it_changes_who_belong
 	struct fake_world *world = fake_leader(3, 2, 0, 2);
 	struct consensus_node node = fake_node(4);
 	driver_add(world->driver, world->now, 77, world->now.ms + 60000, &node);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(memory_log_get(&world->driver->log, 2)->type, ENTRY_BARRIER);
 	CU_ASSERT_EQUAL(memory_log_last(&world->driver->log), 2);
 	CU_ASSERT_EQUAL(world->ticket, 0);
@@ -122,21 +122,21 @@ static void the_driver_hands_over_once_the_other_has_everything(void)
 {
 	struct fake_world *world = fake_settled_leader();
 	struct id id = { { 9 } };
-	driver_propose(world->driver, world->now, &id, "x", 1);
-	fake_settle(world);
+	CHECK_EQUAL(driver_propose(world->driver, world->now, &id, "x", 1), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	driver_transfer(world->driver, world->now, 5, world->now.ms + 5000, 2);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_PTR_NULL(fake_last(world, MESSAGE_TIMEOUT_NOW, 2));
 	id.bytes[0] = 10;
 	uint64_t last = memory_log_last(&world->driver->log);
-	driver_propose(world->driver, world->now, &id, "y", 1); /* waits */
-	fake_settle(world);
+	CHECK_EQUAL(driver_propose(world->driver, world->now, &id, "y", 1), ERR_OK); /* waits */
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(memory_log_last(&world->driver->log), last);
-	fake_append_result(world, 2, 0, last);
+	CHECK_EQUAL(fake_append_result(world, 2, 0, last), ERR_OK);
 	CU_ASSERT_PTR_NOT_NULL(fake_last(world, MESSAGE_TIMEOUT_NOW, 2));
 	/* node 2 leads: done */
 	uint64_t term = world->driver->raft.current_term;
-	fake_append(world, 2, term + 1, last, term, 0, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, term + 1, last, term, 0, NULL, 0), ERR_OK);
 	CU_ASSERT_EQUAL(world->ticket, 5);
 	CU_ASSERT_EQUAL(world->result, ERR_OK);
 	CU_ASSERT_PTR_NOT_NULL(fake_last(world, MESSAGE_FORWARD, 2)); /* and what waited goes there */
@@ -148,11 +148,11 @@ static void a_handover_to_a_node_that_stays_behind_ends_and_work_goes_on(void)
 	struct fake_world *world = fake_leader(3, 1, 0, 1);
 	struct id id = { { 9 } };
 	driver_transfer(world->driver, world->now, 5, world->now.ms + 5000, 2);
-	driver_propose(world->driver, world->now, &id, "x", 1);
-	fake_settle(world);
+	CHECK_EQUAL(driver_propose(world->driver, world->now, &id, "x", 1), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	uint64_t last = memory_log_last(&world->driver->log);
 	for (int i = 0; i < 11; i++) {
-		fake_append_result(world, 3, 0, 1);
+		CHECK_EQUAL(fake_append_result(world, 3, 0, 1), ERR_OK);
 		fake_pass(world, 100);
 	}
 	CU_ASSERT_EQUAL(world->ticket, 5);

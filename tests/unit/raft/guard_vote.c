@@ -19,7 +19,7 @@ static void the_engine_hides_its_term_when_it_refuses_a_pre_vote(void)
 static void the_driver_names_its_term_when_it_refuses_a_pre_vote(void)
 {
 	struct fake_world *world = fake_follower(3, 9, 0, 1);
-	fake_vote(world, 3, 6, 9, 5, true);
+	CHECK_EQUAL(fake_vote(world, 3, 6, 9, 5, true), ERR_OK);
 	const struct message *answer = fake_last(world, MESSAGE_VOTE_RESULT, 3);
 	CU_ASSERT_FALSE(answer->vote_result.granted);
 	CU_ASSERT_EQUAL(answer->term, 9);
@@ -53,20 +53,20 @@ static void the_driver_votes_even_if_its_newest_configuration_says_learner(void)
 {
 	struct fake_world *world = fake_follower(3, 1, 0, 1);
 	struct entry *demoted = fake_configuration(2, 3, 1);
-	fake_append(world, 2, 2, 1, 1, 1, &demoted, 1);
-	fake_written_all(world);
-	fake_vote(world, 3, 3, 9, 2, false);
+	CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 1, &demoted, 1), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
+	CHECK_EQUAL(fake_vote(world, 3, 3, 9, 2, false), ERR_OK);
 	CU_ASSERT_FALSE(fake_last(world, MESSAGE_VOTE_RESULT, 3)->vote_result.granted); /* its leader lives */
 	fake_pass(world, 60000);
-	fake_vote(world, 3, 3, 9, 2, true);
+	CHECK_EQUAL(fake_vote(world, 3, 3, 9, 2, true), ERR_OK);
 	CU_ASSERT_TRUE(fake_last(world, MESSAGE_VOTE_RESULT, 3)->vote_result.granted);
-	fake_vote(world, 3, 3, 9, 2, false);
+	CHECK_EQUAL(fake_vote(world, 3, 3, 9, 2, false), ERR_OK);
 	CU_ASSERT_TRUE(fake_last(world, MESSAGE_VOTE_RESULT, 3)->vote_result.granted);
 	CU_ASSERT_EQUAL(world->term, 3);
 	CU_ASSERT_EQUAL(world->vote, 3); /* saved before it was sent */
-	fake_vote(world, 2, 3, 9, 2, false);
+	CHECK_EQUAL(fake_vote(world, 2, 3, 9, 2, false), ERR_OK);
 	CU_ASSERT_FALSE(fake_last(world, MESSAGE_VOTE_RESULT, 2)->vote_result.granted); /* one vote a term */
-	fake_vote(world, 3, 4, 1, 1, false);
+	CHECK_EQUAL(fake_vote(world, 3, 4, 1, 1, false), ERR_OK);
 	CU_ASSERT_FALSE(fake_last(world, MESSAGE_VOTE_RESULT, 3)->vote_result.granted); /* a shorter log */
 	fake_destroy(world);
 }
@@ -84,7 +84,7 @@ static void the_driver_gives_vote_results_to_candidates_only_and_from_voters_onl
 	fake_pass(world, 2500);
 	struct message stranger = { .kind = MESSAGE_VOTE_RESULT, .term = 2 };
 	stranger.vote_result.granted = stranger.vote_result.pre_vote = true;
-	fake_receive(world, 6, &stranger);
+	CHECK_EQUAL(fake_receive(world, 6, &stranger), ERR_OK);
 	CU_ASSERT_EQUAL(world->driver->raft.current_term, 1); /* it counted for nothing */
 	fake_destroy(world);
 }

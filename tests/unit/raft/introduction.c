@@ -38,7 +38,7 @@ static void echo(struct introduction *introduction)
 	buf_init(&copy, INTRODUCTION_SIZE_MAX);
 	if (introduction_receive(introduction, deadline_in(PATIENCE_MS), &message) == ERR_OK) {
 		buf_add(&copy, message.data, message.size);
-		introduction_send(introduction, copy.data, copy.size);
+		(void)introduction_send(introduction, copy.data, copy.size);
 	}
 	buf_finish(&copy);
 }

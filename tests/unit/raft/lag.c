@@ -16,8 +16,8 @@ static uint64_t get_last(const struct fake_world *world)
 static void commit_entry(struct fake_world *world)
 {
 	fake_propose(world, (uint8_t)get_last(world));
-	fake_settle(world);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	with_node_2(world, 0, get_last(world));
 }
 
@@ -55,7 +55,7 @@ static void begin_barrier(struct fake_world *world)
 {
 	world->ticket = 0;
 	driver_apply_barrier(world->driver, world->now, BARRIER, INT64_MAX, get_last(world));
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 }
 
 static void overdue_node_is_awaited_for_its_last_lease_only(void)
@@ -160,11 +160,11 @@ static bool hands_over_within(int64_t ms, uint64_t third)
 {
 	struct fake_world *world = fake_settled_leader();
 	fake_propose(world, 1);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 
 	for (int64_t passed_ms = 0; passed_ms <= ms; passed_ms += HEARTBEAT_MS) {
-		fake_append_result(world, 2, 0, 3);
-		fake_append_result(world, 3, 0, third);
+		CHECK_EQUAL(fake_append_result(world, 2, 0, 3), ERR_OK);
+		CHECK_EQUAL(fake_append_result(world, 3, 0, third), ERR_OK);
 		fake_pass(world, HEARTBEAT_MS);
 	}
 

@@ -24,7 +24,7 @@ static void grant(struct fake_world *world, uint64_t life)
 	struct message m = { .kind = MESSAGE_CONTACT,
 		             .term = get_term(world),
 		             .contact = { .stamp = make_stamp(life), .applied = 1 } };
-	fake_receive(world, 3, &m);
+	CHECK_EQUAL(fake_receive(world, 3, &m), ERR_OK);
 	CU_ASSERT_TRUE(said_to(world, 3)->contact_result.granted);
 }
 
@@ -33,13 +33,13 @@ static void receive_return(struct fake_world *world, uint64_t term, uint64_t lif
 	struct message m = { .kind = MESSAGE_LEASE_RETURN,
 		             .term = term,
 		             .lease_return.stamp = make_stamp(life) + 1 };
-	fake_receive(world, 3, &m);
+	CHECK_EQUAL(fake_receive(world, 3, &m), ERR_OK);
 }
 
 static void receive_ended(struct fake_world *world, uint64_t term, uint64_t id)
 {
 	struct message m = { .kind = MESSAGE_LEASE_ENDED, .term = term, .lease_ended.id = id };
-	fake_receive(world, 2, &m);
+	CHECK_EQUAL(fake_receive(world, 2, &m), ERR_OK);
 }
 
 /* Leases of earlier terms may still run. Node 2 has applied index 2, and a barrier waits for node
@@ -69,8 +69,8 @@ static void lost_node_keeps_its_lease(void)
 	struct fake_world *world = make_waiting_leader();
 	grant(world, 1);
 	receive_ended(world, get_term(world), 3);
-	driver_disconnected(world->driver, world->now, 3);
-	driver_lost(world->driver, world->now, 3);
+	CHECK_EQUAL(driver_disconnected(world->driver, world->now, 3), ERR_OK);
+	CHECK_EQUAL(driver_lost(world->driver, world->now, 3), ERR_OK);
 	with_node_2(world, CONTACT_MS / 2, 2);
 	CHECK_EQUAL(world->ticket, 0);
 	fake_destroy(world);
@@ -133,7 +133,9 @@ static bool has_told_ended(const struct fake_world *world, uint64_t id)
 
 static void follow_node_2(struct fake_world *world, uint64_t terms_later)
 {
-	fake_append(world, 2, get_term(world) + terms_later, 2, get_term(world), 2, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 2, get_term(world) + terms_later, 2, get_term(world), 2,
+	                        NULL, 0),
+	            ERR_OK);
 }
 
 static void leader_names_ended_leases_only_to_the_next_terms_leader(void)
@@ -175,7 +177,7 @@ static void begin_return(struct fake_world *world)
 {
 	driver_return_lease(world->driver, world->now, RETURN, INT64_MAX);
 	CU_ASSERT_FALSE(is_in_contact(world));
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 }
 
 static void confirm_return(struct fake_world *world, uint64_t leader)
@@ -185,7 +187,7 @@ static void confirm_return(struct fake_world *world, uint64_t leader)
 	struct message m = { .kind = MESSAGE_LEASE_RETURN_RESULT,
 		             .term = sent->term,
 		             .lease_return = sent->lease_return };
-	fake_receive(world, leader, &m);
+	CHECK_EQUAL(fake_receive(world, leader, &m), ERR_OK);
 }
 
 static void node_takes_no_lease_after_it_has_returned_one(void)
@@ -197,8 +199,8 @@ static void node_takes_no_lease_after_it_has_returned_one(void)
 	CU_ASSERT_TRUE(is_in_contact(world));
 	begin_return(world);
 	contact_answer(world, 1, 0, 1, true);
-	fake_append(world, 2, 1, 1, 1, 2, &entry, 1);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_append(world, 2, 1, 1, 1, 2, &entry, 1), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_FALSE(is_in_contact(world));
 	confirm_return(world, 2);
 	CHECK_EQUAL(world->ticket, RETURN);
@@ -210,7 +212,7 @@ static void lease_is_returned_again_when_leadership_moves(void)
 {
 	struct fake_world *world = contact_follower(1);
 	begin_return(world);
-	fake_append(world, 3, 2, 1, 1, 1, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 3, 2, 1, 1, 1, NULL, 0), ERR_OK);
 	confirm_return(world, 2);
 	CHECK_EQUAL(world->ticket, 0);
 	confirm_return(world, 3);
@@ -225,7 +227,7 @@ static void stopping_node_does_not_take_leadership(void)
 		             .term = 1,
 		             .timeout_now = { .last_index = 1, .last_term = 1 } };
 	begin_return(world);
-	fake_receive(world, 2, &m);
+	CHECK_EQUAL(fake_receive(world, 2, &m), ERR_OK);
 	CHECK_EQUAL(fake_count(world, MESSAGE_VOTE, 3), 0);
 	fake_destroy(world);
 }
@@ -243,8 +245,8 @@ static void return_to_a_silent_leader_times_out(void)
 static void return_ends_at_once_without_a_majority(void)
 {
 	struct fake_world *world = contact_follower(1);
-	driver_disconnected(world->driver, world->now, 2);
-	driver_disconnected(world->driver, world->now, 3);
+	CHECK_EQUAL(driver_disconnected(world->driver, world->now, 2), ERR_OK);
+	CHECK_EQUAL(driver_disconnected(world->driver, world->now, 3), ERR_OK);
 	begin_return(world);
 	CHECK_EQUAL(world->result, ERR_REFUSED);
 	fake_destroy(world);
@@ -271,7 +273,7 @@ static void leader_names_no_ended_lease_before_it_has_committed_in_its_term(void
 		                                         : fake_leader(3, 1, 0, 1);
 		/* so the grants of earlier leaders have ended */
 		world->driver->led_since_ms -= 2 * CONTACT_MS;
-		fake_append(world, 2, get_term(world) + 1, 1, 1, 1, NULL, 0);
+		CHECK_EQUAL(fake_append(world, 2, get_term(world) + 1, 1, 1, 1, NULL, 0), ERR_OK);
 		CU_ASSERT_PTR_NOT_NULL(fake_last(world, MESSAGE_CONTACT, 2));
 		CHECK_EQUAL(has_told_ended(world, 3), has_committed);
 		CHECK_EQUAL(has_told_ended(world, LEASE_OF_REMOVED), has_committed);
@@ -313,8 +315,10 @@ static void only_the_leader_confirms_a_return_and_only_to_a_member(void)
 	CHECK_EQUAL(fake_count(world, MESSAGE_LEASE_RETURN_RESULT, 3), 0);
 	fake_destroy(world);
 	world = make_waiting_leader();
-	fake_receive(world, 9,
-	             &(struct message){ .kind = MESSAGE_LEASE_RETURN, .term = get_term(world) });
+	CHECK_EQUAL(fake_receive(world, 9,
+	                         &(struct message){ .kind = MESSAGE_LEASE_RETURN,
+	                                            .term = get_term(world) }),
+	            ERR_OK);
 	CHECK_EQUAL(fake_count(world, MESSAGE_LEASE_RETURN_RESULT, 9), 0);
 	fake_destroy(world);
 }
@@ -326,7 +330,7 @@ static void confirmation_for_another_life_does_not_end_a_return(void)
 	struct message m = { .kind = MESSAGE_LEASE_RETURN_RESULT,
 		             .term = 1,
 		             .lease_return.stamp = world->driver->lease.salt + make_stamp(1) };
-	fake_receive(world, 2, &m);
+	CHECK_EQUAL(fake_receive(world, 2, &m), ERR_OK);
 	CHECK_EQUAL(world->ticket, 0);
 	fake_destroy(world);
 }

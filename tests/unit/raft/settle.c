@@ -5,7 +5,7 @@
 static void settle(struct fake_world *world, uint64_t ticket, uint64_t index)
 {
 	driver_apply_barrier(world->driver, world->now, ticket, world->now.ms + 60000, index);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 }
 
 static void an_index_is_settled_when_all_have_said_that_they_applied_it(void)
@@ -29,8 +29,8 @@ static void other_nodes_are_asked_with_an_entry_to_say_when_they_applied_it(void
 	struct fake_world *world = fake_settled_leader();
 	uint64_t number = 9;
 	struct id id = { { 9 } };
-	driver_propose(world->driver, world->now, &id, &number, sizeof number);
-	fake_settle(world);
+	CHECK_EQUAL(driver_propose(world->driver, world->now, &id, &number, sizeof number), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	for (uint64_t node = 2; node <= 3; node++) {
 		const struct message *wanted = fake_last(world, MESSAGE_CONTACT_WANTED, node);
 		CU_ASSERT_PTR_NOT_NULL_FATAL(wanted);
@@ -69,10 +69,10 @@ static void spreading_does_not_wait_for_a_node_whose_connection_has_ended(void)
 	contact_say(world, 2, 2, true);
 	contact_say(world, 3, 1, true);
 	driver_spread_index(world->driver, world->now, 5, world->now.ms + 60000, 2);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(world->ticket, 0); /* it is connected and has not applied it */
-	driver_disconnected(world->driver, world->now, 3);
-	fake_settle(world);
+	CHECK_EQUAL(driver_disconnected(world->driver, world->now, 3), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(world->ticket, 5);
 	settle(world, 6, 2);
 	CU_ASSERT_EQUAL(world->ticket, 5);
@@ -91,12 +91,12 @@ static void only_barriers_of_objects_leave_out_a_witness(void)
 	contact_say(world, 3, 1, true);
 	CU_ASSERT_TRUE(said_to(world, 3)->contact_result.granted);
 	driver_object_barrier(world->driver, world->now, 5, world->now.ms + 60000, 2);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(world->ticket, 0);
 	contact_say(world, 2, 2, true);
 	CU_ASSERT_EQUAL(world->ticket, 5);
 	driver_spread_index(world->driver, world->now, 6, world->now.ms + 60000, 2);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL(world->ticket, 6);
 	settle(world, 7, 2);
 	CU_ASSERT_EQUAL(world->ticket, 6);
@@ -140,7 +140,7 @@ static void a_new_leader_need_not_wait_for_grants_that_have_ended(void)
 	contact_say(world, 2, 2, true);
 	settle(world, 5, 2);
 	CU_ASSERT_EQUAL(world->ticket, 0);
-	fake_receive(world, 2, &parted);
+	CHECK_EQUAL(fake_receive(world, 2, &parted), ERR_OK);
 	CU_ASSERT_EQUAL(world->ticket, 5); /* node 3 is gone */
 	fake_destroy(world);
 }
@@ -176,11 +176,11 @@ static struct fake_world *with_learner(int64_t answers_after_ms, bool asks)
 	contact_say(world, 2, 3, true);
 	contact_say(world, 3, 3, true);
 	if (asks)
-		fake_receive(world, 4, &parted);
+		CHECK_EQUAL(fake_receive(world, 4, &parted), ERR_OK);
 	driver_contact_of(world->driver, 4)->timed = 0; /* time has passed in this world */
 	contact_restart_lag(world, 4);
 	m.contact.heard = (uint64_t)(world->now.ms - answers_after_ms);
-	fake_receive(world, 4, &m); /* it has applied nothing yet */
+	CHECK_EQUAL(fake_receive(world, 4, &m), ERR_OK); /* it has applied nothing yet */
 	return world;
 }
 
@@ -234,7 +234,7 @@ static void a_learner_that_becomes_slow_loses_its_lease(void)
 	contact_say(world, 4, 3, true);
 	uint64_t number = 9;
 	struct id id = { { 9 } };
-	driver_propose(world->driver, world->now, &id, &number, sizeof number);
+	CHECK_EQUAL(driver_propose(world->driver, world->now, &id, &number, sizeof number), ERR_OK);
 	fake_followers_agree(world, 3);
 	for (int i = 0; i < 5; i++) {
 		with_node_2(world, 100, 4);
@@ -272,18 +272,18 @@ static void a_follower_asks_the_leader_and_the_next_one_anew(void)
 	const struct message *asked = fake_last(world, MESSAGE_SETTLE, 2);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(asked);
 	CU_ASSERT_EQUAL(asked->read.index, 1);
-	fake_append(world, 3, 3, 1, 1, 1, NULL, 0); /* node 3 leads now */
+	CHECK_EQUAL(fake_append(world, 3, 3, 1, 1, 1, NULL, 0), ERR_OK); /* node 3 leads now */
 	asked = fake_last(world, MESSAGE_SETTLE, 3);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(asked);
 	struct message settled = { .kind = MESSAGE_SETTLE_RESULT, .term = 3 };
 	settled.read.number = asked->read.number + 1;
 	settled.read.index = 1;
-	fake_receive(world, 3, &settled);
+	CHECK_EQUAL(fake_receive(world, 3, &settled), ERR_OK);
 	CU_ASSERT_EQUAL(world->ticket, 0); /* not ours */
 	settled = (struct message){ .kind = MESSAGE_SETTLE_RESULT, .term = 3 };
 	settled.read.number = asked->read.number;
 	settled.read.index = 1;
-	fake_receive(world, 3, &settled);
+	CHECK_EQUAL(fake_receive(world, 3, &settled), ERR_OK);
 	CU_ASSERT_EQUAL(world->ticket, 5);
 	CU_ASSERT_EQUAL(world->result, ERR_OK);
 	fake_destroy(world);
@@ -296,11 +296,11 @@ static void a_follower_that_voted_asks_the_new_leader_at_once(void)
 	struct fake_world *world = contact_follower(2);
 	settle(world, 5, 1);
 	fake_pass(world, CONTACT_MS);
-	fake_vote(world, 3, 3, 1, 1, false);
-	fake_settle(world);
+	CHECK_EQUAL(fake_vote(world, 3, 3, 1, 1, false), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(world->driver->leader, 2);
 	CU_ASSERT_EQUAL_FATAL(world->driver->leader_term, 3);
-	fake_append(world, 3, 3, 1, 1, 1, NULL, 0);
+	CHECK_EQUAL(fake_append(world, 3, 3, 1, 1, 1, NULL, 0), ERR_OK);
 	CU_ASSERT_PTR_NOT_NULL(fake_last(world, MESSAGE_SETTLE, 3));
 	fake_destroy(world);
 }
@@ -311,7 +311,7 @@ static void a_follower_is_told_once_it_is_settled(void)
 	struct message wish = { .kind = MESSAGE_SETTLE, .term = 2 };
 	wish.read.number = 41;
 	wish.read.index = 2;
-	fake_receive(world, 2, &wish);
+	CHECK_EQUAL(fake_receive(world, 2, &wish), ERR_OK);
 	contact_say(world, 2, 2, true);
 	CU_ASSERT_PTR_NULL(fake_last(world, MESSAGE_SETTLE_RESULT, 2));
 	contact_say(world, 3, 2, true);
@@ -325,12 +325,12 @@ static void what_is_not_committed_is_not_settled(void)
 	struct fake_world *world = fake_settled_leader();
 	uint64_t number = 9;
 	struct id id = { { 9 } };
-	driver_propose(world->driver, world->now, &id, &number, sizeof number);
-	fake_settle(world); /* at 3, which nobody acknowledges */
+	CHECK_EQUAL(driver_propose(world->driver, world->now, &id, &number, sizeof number), ERR_OK);
+	CHECK_EQUAL(fake_settle(world), ERR_OK); /* at 3, which nobody acknowledges */
 	settle(world, 5, 3);
 	for (int i = 0; i < 20; i++) {
 		fake_pass(world, 100);
-		fake_append_result(world, 2, 0, 2);
+		CHECK_EQUAL(fake_append_result(world, 2, 0, 2), ERR_OK);
 		contact_say(world, 2, 2, true);
 	}
 	CU_ASSERT_TRUE(driver_leads(world->driver));
@@ -345,8 +345,8 @@ static void what_is_not_committed_is_not_settled(void)
 static void a_sole_voter_is_in_contact_and_settles_by_itself(void)
 {
 	struct fake_world *world = fake_follower(1, 1, 0, 1);
-	fake_settle(world);
-	fake_written_all(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
+	CHECK_EQUAL(fake_written_all(world), ERR_OK);
 	CU_ASSERT_TRUE(is_in_contact(world));
 	settle(world, 5, world->machine_applied);
 	CU_ASSERT_EQUAL(world->ticket, 5);
@@ -357,7 +357,7 @@ static void settling_ends_at_its_deadline(void)
 {
 	struct fake_world *world = contact_follower(2);
 	driver_apply_barrier(world->driver, world->now, 5, world->now.ms + 400, 1);
-	fake_settle(world);
+	CHECK_EQUAL(fake_settle(world), ERR_OK);
 	fake_pass(world, 400);
 	CU_ASSERT_EQUAL(world->ticket, 5);
 	CU_ASSERT_EQUAL(world->result, ERR_TIMEOUT);

@@ -48,22 +48,22 @@ static void an_object_is_found_by_each_of_its_attributes_and_by_all(void)
 	unsigned number = 7;
 	fill(&world, 20);
 	CU_ASSERT_EQUAL(matching(&world, &wanted, true), 20);
-	attribute_list_set(&wanted, CKA_LABEL, "key 3", 5);
+	CHECK_EQUAL(attribute_list_set(&wanted, CKA_LABEL, "key 3", 5), ERR_OK);
 	CU_ASSERT_EQUAL(matching(&world, &wanted, true), 2);
-	attribute_list_set_ulong(&wanted, CKA_CLASS, CKO_PRIVATE_KEY);
+	CHECK_EQUAL(attribute_list_set_ulong(&wanted, CKA_CLASS, CKO_PRIVATE_KEY), ERR_OK);
 	CU_ASSERT_EQUAL(matching(&world, &wanted, true), 1);
-	attribute_list_set(&wanted, CKA_ID, &number, sizeof number);
+	CHECK_EQUAL(attribute_list_set(&wanted, CKA_ID, &number, sizeof number), ERR_OK);
 	CU_ASSERT_EQUAL(matching(&world, &wanted, true), 1);
-	attribute_list_set_bool(&wanted, CKA_PRIVATE, true);
+	CHECK_EQUAL(attribute_list_set_bool(&wanted, CKA_PRIVATE, true), ERR_OK);
 	CU_ASSERT_EQUAL(matching(&world, &wanted, true), 1);
 	number = 8;
-	attribute_list_set(&wanted, CKA_ID, &number, sizeof number);
+	CHECK_EQUAL(attribute_list_set(&wanted, CKA_ID, &number, sizeof number), ERR_OK);
 	CU_ASSERT_EQUAL(matching(&world, &wanted, true), 0);
 	attribute_list_finish(&wanted);
-	attribute_list_set_ulong(&wanted, CKA_CLASS, CKO_PUBLIC_KEY);
+	CHECK_EQUAL(attribute_list_set_ulong(&wanted, CKA_CLASS, CKO_PUBLIC_KEY), ERR_OK);
 	CU_ASSERT_EQUAL(matching(&world, &wanted, true), 10);
 	attribute_list_finish(&wanted);
-	attribute_list_set_bool(&wanted, CKA_SIGN, true); /* none has it */
+	CHECK_EQUAL(attribute_list_set_bool(&wanted, CKA_SIGN, true), ERR_OK); /* none has it */
 	CU_ASSERT_EQUAL(matching(&world, &wanted, true), 0);
 	attribute_list_finish(&wanted);
 	world_end(&world);
@@ -75,9 +75,9 @@ static void private_objects_are_not_there_without_a_user(void)
 	struct attribute_list wanted = { 0 };
 	fill(&world, 20);
 	CU_ASSERT_EQUAL(matching(&world, &wanted, false), 10);
-	attribute_list_set(&wanted, CKA_LABEL, "key 3", 5);
+	CHECK_EQUAL(attribute_list_set(&wanted, CKA_LABEL, "key 3", 5), ERR_OK);
 	CU_ASSERT_EQUAL(matching(&world, &wanted, false), 1);
-	attribute_list_set_ulong(&wanted, CKA_CLASS, CKO_PRIVATE_KEY);
+	CHECK_EQUAL(attribute_list_set_ulong(&wanted, CKA_CLASS, CKO_PRIVATE_KEY), ERR_OK);
 	CU_ASSERT_EQUAL(matching(&world, &wanted, false), 0);
 	attribute_list_finish(&wanted);
 	world_end(&world);
@@ -106,7 +106,7 @@ static void a_search_goes_on_where_it_stopped(void)
 		bool more = true;
 		size_t total = 0;
 		if (by_class)
-			attribute_list_set_ulong(&wanted, CKA_CLASS, CKO_PUBLIC_KEY);
+			CHECK_EQUAL(attribute_list_set_ulong(&wanted, CKA_CLASS, CKO_PUBLIC_KEY), ERR_OK);
 		while (more) {
 			size_t count = found(&world, &wanted, true, &last, 4, &last, &more);
 			CU_ASSERT_FATAL(count == 4 || !more);
@@ -139,7 +139,7 @@ static void an_empty_value_matches_an_empty_value(void)
 	struct attribute_list wanted = { 0 };
 	fill(&world, 4);
 	world_create(&world, object_make(1, 50, "", CKO_DATA, false));
-	attribute_list_set(&wanted, CKA_LABEL, "", 0);
+	CHECK_EQUAL(attribute_list_set(&wanted, CKA_LABEL, "", 0), ERR_OK);
 	CU_ASSERT_EQUAL(matching(&world, &wanted, true), 1);
 	attribute_list_finish(&wanted);
 	world_end(&world);
@@ -154,9 +154,9 @@ static void a_label_that_all_share_does_not_hide_the_one_that_is_meant(void)
 	world_begin_with_slot(&world);
 	for (unsigned i = 0; i < 400; i++)
 		world_create(&world, object_make(1, i, "same", CKO_SECRET_KEY, true));
-	attribute_list_set(&wanted, CKA_LABEL, "same", 4);
+	CHECK_EQUAL(attribute_list_set(&wanted, CKA_LABEL, "same", 4), ERR_OK);
 	CU_ASSERT_EQUAL(matching(&world, &wanted, true), 400);
-	attribute_list_set(&wanted, CKA_ID, &number, sizeof number);
+	CHECK_EQUAL(attribute_list_set(&wanted, CKA_ID, &number, sizeof number), ERR_OK);
 	CU_ASSERT_EQUAL(matching(&world, &wanted, true), 1);
 	attribute_list_finish(&wanted);
 	world_end(&world);

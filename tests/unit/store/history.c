@@ -240,7 +240,7 @@ static void inventory_neither_shows_nor_searches_values(void)
 	CU_ASSERT_PTR_NOT_NULL(memmem(packed, size, "data", 4));
 	CU_ASSERT_PTR_NULL(memmem(packed, size, "hidden", 6));
 	craton__inventory_page__free_unpacked(page, NULL);
-	attribute_list_set(&guess, CKA_VALUE, "hidden", 6);
+	CHECK_EQUAL(attribute_list_set(&guess, CKA_VALUE, "hidden", 6), ERR_OK);
 	request.match = guess.items;
 	request.n_match = guess.count;
 	CHECK_EQUAL(directory_inventory(world.directory, &request, &page), ERR_MALFORMED);

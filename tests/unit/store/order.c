@@ -30,7 +30,7 @@ static void find(struct world *world, const char *label, uint64_t place, uint32_
 	struct attribute_list wanted = { 0 };
 	Craton__FindReply reply;
 	if (label)
-		attribute_list_set(&wanted, CKA_LABEL, label, strlen(label));
+		CHECK_EQUAL(attribute_list_set(&wanted, CKA_LABEL, label, strlen(label)), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(directory_find_in_order(world->directory, 1, &wanted, true, place,
 	                                              count_max, &reply),
 	                      ERR_OK);

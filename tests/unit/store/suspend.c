@@ -112,7 +112,7 @@ static void error_that_is_not_of_the_disk_is_damage(void)
 	                         "CREATE TEMP TABLE t(a UNIQUE); INSERT INTO t VALUES(1), (1)",
 	                         NULL, NULL, NULL),
 	            SQLITE_CONSTRAINT);
-	database_failure(&world.directory->writer, "test");
+	(void)database_failure(&world.directory->writer, "test");
 	CHECK_EQUAL(directory_machine.suspend(world.directory, &complaint), ERR_DAMAGED);
 	world_end(&world);
 }

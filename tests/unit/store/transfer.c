@@ -158,7 +158,7 @@ static void expect_equal_searches(struct world *a, struct world *b, uint32_t slo
 	Craton__FindReply replies[2] = { { .more = true } };
 	uint8_t packed[2][4096];
 	if (label)
-		attribute_list_set(&wanted, CKA_LABEL, label, strlen(label));
+		CHECK_EQUAL(attribute_list_set(&wanted, CKA_LABEL, label, strlen(label)), ERR_OK);
 	for (uint64_t place = 0, pages = 0; replies[0].more; place = replies[0].place, pages++) {
 		CU_ASSERT_EQUAL_FATAL(directory_find_in_order(a->directory, slot, &wanted, true,
 		                                              place, 7, &replies[0]),

@@ -16,9 +16,10 @@ static const struct bytes p256 = { "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07", 1
 static struct attribute_list key_of(CK_KEY_TYPE type, struct bytes params)
 {
 	struct attribute_list list = { NULL, 0 };
-	attribute_list_set_ulong(&list, CKA_KEY_TYPE, type);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_KEY_TYPE, type), ERR_OK);
 	if (params.size)
-		attribute_list_set(&list, CKA_EC_PARAMS, params.data, params.size);
+		CHECK_EQUAL(attribute_list_set(&list, CKA_EC_PARAMS, params.data, params.size),
+		            ERR_OK);
 	return list;
 }
 
@@ -27,7 +28,7 @@ static void becomes(CK_KEY_TYPE key_type, struct bytes params, CK_ATTRIBUTE_TYPE
                     struct bytes given, CK_RV rv, struct bytes want)
 {
 	struct attribute_list key = key_of(key_type, params);
-	attribute_list_set(&key, type, given.data, given.size);
+	CHECK_EQUAL(attribute_list_set(&key, type, given.data, given.size), ERR_OK);
 	CU_ASSERT_EQUAL(attributes_set_forms(&key, &key), rv);
 	const Craton__Attribute *got = attribute_list_get(&key, type);
 	if (rv == CKR_OK)
@@ -236,7 +237,7 @@ static void numbers_have_no_leading_zeros_and_other_values_keep_theirs(void)
 static void is_sought_as(CK_ATTRIBUTE_TYPE type, struct bytes given, struct bytes want)
 {
 	struct attribute_list wanted = { NULL, 0 };
-	attribute_list_set(&wanted, type, given.data, given.size);
+	CHECK_EQUAL(attribute_list_set(&wanted, type, given.data, given.size), ERR_OK);
 	bool differs = given.size != want.size || memcmp(given.data, want.data, want.size) != 0;
 	CU_ASSERT_EQUAL(attributes_set_forms_sought(&wanted), differs);
 	const Craton__Attribute *got = attribute_list_get(&wanted, type);

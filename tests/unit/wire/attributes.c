@@ -39,10 +39,10 @@ static void values_are_copied_replaced_and_removed(void)
 {
 	struct attribute_list list = { 0 };
 	char label[] = "one";
-	attribute_list_set(&list, CKA_LABEL, label, 3);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_LABEL, label, 3), ERR_OK);
 	label[0] = 'x';
 	CU_ASSERT(!memcmp(attribute_list_get(&list, CKA_LABEL)->value.data, "one", 3));
-	attribute_list_set(&list, CKA_LABEL, "", 0);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_LABEL, "", 0), ERR_OK);
 	CU_ASSERT_EQUAL(attribute_list_get(&list, CKA_LABEL)->value.len, 0);
 	attribute_list_remove(&list, CKA_ID);
 	attribute_list_remove(&list, CKA_LABEL);
@@ -53,8 +53,8 @@ static void values_are_copied_replaced_and_removed(void)
 static void numbers_and_booleans_have_their_form(void)
 {
 	struct attribute_list list = { 0 };
-	attribute_list_set_bool(&list, CKA_TOKEN, true);
-	attribute_list_set_ulong(&list, CKA_KEY_TYPE, 0x0102030405060708);
+	CHECK_EQUAL(attribute_list_set_bool(&list, CKA_TOKEN, true), ERR_OK);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_KEY_TYPE, 0x0102030405060708), ERR_OK);
 	const Craton__Attribute *type = attribute_list_get(&list, CKA_KEY_TYPE);
 	CU_ASSERT(type->value.len == 8 && !memcmp(type->value.data, "\10\7\6\5\4\3\2\1", 8));
 	CU_ASSERT(attribute_list_bool(&list, CKA_TOKEN, false));

@@ -113,7 +113,7 @@ static void an_application_asks_for_the_length_first(void)
 	struct attribute_list list = { 0 };
 	CK_ULONG number = 0;
 	CK_ATTRIBUTE out = { CKA_CLASS, NULL, 77 };
-	attribute_list_set_ulong(&list, CKA_CLASS, UINT64_MAX);
+	CHECK_EQUAL(attribute_list_set_ulong(&list, CKA_CLASS, UINT64_MAX), ERR_OK);
 	CU_ASSERT_EQUAL(attribute_to_application(list.items[0], &out), CKR_OK);
 	CU_ASSERT_EQUAL(out.ulValueLen, sizeof(CK_ULONG));
 	out.pValue = &number;
@@ -130,10 +130,10 @@ static void bytes_are_given_as_long_as_they_are(void)
 	struct attribute_list list = { 0 };
 	char text[8] = "xxxxxxx";
 	CK_ATTRIBUTE out = { CKA_LABEL, text, sizeof text };
-	attribute_list_set(&list, CKA_LABEL, "abc", 3);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_LABEL, "abc", 3), ERR_OK);
 	CU_ASSERT_EQUAL(attribute_to_application(list.items[0], &out), CKR_OK);
 	CU_ASSERT(out.ulValueLen == 3 && !memcmp(text, "abcxxxx", 7));
-	attribute_list_set(&list, CKA_LABEL, "", 0);
+	CHECK_EQUAL(attribute_list_set(&list, CKA_LABEL, "", 0), ERR_OK);
 	out.ulValueLen = 0;
 	CU_ASSERT_EQUAL(attribute_to_application(list.items[0], &out), CKR_OK);
 	CU_ASSERT_EQUAL(out.ulValueLen, 0);

@@ -33,13 +33,13 @@ static void *serve(void *at)
 		Craton__Reply reply = CRATON__REPLY__INIT;
 		Craton__HelloReply hello = CRATON__HELLO_REPLY__INIT;
 		for (int i = 0; i < server->heartbeats; i++)
-			channel_send(server->channel, FRAME_HEARTBEAT, NULL, 0, deadline_in(PATIENCE_MS));
+			(void)channel_send(server->channel, FRAME_HEARTBEAT, NULL, 0, deadline_in(PATIENCE_MS));
 		reply.index = request->index_min + 1;
 		reply.fault = server->fault;
 		if (request->body_case == CRATON__REQUEST__BODY_HELLO && !server->fault)
 			answer_hello(server, &reply, &hello);
 		if (!server->is_mute)
-			call_answer(server->channel, &reply, deadline_in(PATIENCE_MS));
+			(void)call_answer(server->channel, &reply, deadline_in(PATIENCE_MS));
 		server->served++;
 		request_free(request);
 	}
@@ -177,7 +177,7 @@ static void an_answer_that_is_none_is_malformed(void)
 		Craton__Request request = CRATON__REQUEST__INIT;
 		Craton__Reply *reply = NULL;
 		pair_open_unix(&pair);
-		channel_send(pair.b, wrong[i].kind, wrong[i].bytes, wrong[i].size, deadline_in(PATIENCE_MS));
+		(void)channel_send(pair.b, wrong[i].kind, wrong[i].bytes, wrong[i].size, deadline_in(PATIENCE_MS));
 		CU_ASSERT_EQUAL(call(pair.a, &request, PATIENCE_MS, DEADLINE_NEVER, &reply), ERR_MALFORMED);
 		CU_ASSERT_PTR_NULL(reply);
 		pair_close(&pair);
@@ -189,11 +189,11 @@ static void a_question_that_is_none_is_malformed(void)
 	struct pair pair;
 	Craton__Request *request = NULL;
 	pair_open_unix(&pair);
-	channel_send(pair.a, FRAME_REPLY, "", 0, deadline_in(PATIENCE_MS));
+	(void)channel_send(pair.a, FRAME_REPLY, "", 0, deadline_in(PATIENCE_MS));
 	CU_ASSERT_EQUAL(call_receive(pair.b, 100, deadline_in(PATIENCE_MS), PATIENCE_MS, &request), ERR_MALFORMED);
-	channel_send(pair.a, FRAME_REQUEST, "\xff", 1, deadline_in(PATIENCE_MS));
+	(void)channel_send(pair.a, FRAME_REQUEST, "\xff", 1, deadline_in(PATIENCE_MS));
 	CU_ASSERT_EQUAL(call_receive(pair.b, 100, deadline_in(PATIENCE_MS), PATIENCE_MS, &request), ERR_MALFORMED);
-	channel_send(pair.a, FRAME_REQUEST, "0123456789", 10, deadline_in(PATIENCE_MS));
+	(void)channel_send(pair.a, FRAME_REQUEST, "0123456789", 10, deadline_in(PATIENCE_MS));
 	CU_ASSERT_EQUAL(call_receive(pair.b, 10, deadline_in(PATIENCE_MS), PATIENCE_MS, &request), ERR_TOO_BIG);
 	CU_ASSERT_PTR_NULL(request);
 	pair_close(&pair);

@@ -374,13 +374,13 @@ static void idle_is_who_has_nothing_unread_and_is_still_there(void)
 		struct pair pair;
 		i ? pair_open_tls(&pair) : pair_open_unix(&pair);
 		CU_ASSERT(channel_is_idle(pair.a) && channel_is_idle(pair.b));
-		channel_send(pair.a, FRAME_REPLY, "x", 1, deadline_in(PATIENCE_MS));
-		channel_send(pair.a, FRAME_REPLY, "y", 1, deadline_in(PATIENCE_MS));
+		(void)channel_send(pair.a, FRAME_REPLY, "x", 1, deadline_in(PATIENCE_MS));
+		(void)channel_send(pair.a, FRAME_REPLY, "y", 1, deadline_in(PATIENCE_MS));
 		CU_ASSERT_EQUAL(socket_is_readable(channel_fd(pair.b)), true);
 		CU_ASSERT(!channel_is_idle(pair.b));
-		receive(pair.b);
+		(void)receive(pair.b);
 		CU_ASSERT(!channel_is_idle(pair.b)); /* the second lies in a buffer */
-		receive(pair.b);
+		(void)receive(pair.b);
 		CU_ASSERT(channel_is_idle(pair.b));
 		channel_close(pair.a);
 		pair.a = NULL;

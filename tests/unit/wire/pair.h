@@ -30,7 +30,7 @@ static inline void pair_open_unix(struct pair *pair)
 static inline void *pair_accept(void *at)
 {
 	struct pair *pair = at;
-	socket_wait(pair->listening, POLLIN, deadline_in(PATIENCE_MS));
+	(void)socket_wait(pair->listening, POLLIN, deadline_in(PATIENCE_MS));
 	int fd = accept4(pair->listening, NULL, NULL, SOCK_CLOEXEC);
 	pair->err = channel_accept(fd, pair->server, deadline_in(PATIENCE_MS), &pair->b);
 	return NULL;

@@ -20,18 +20,18 @@ static void a_signature_is_as_long_as_its_key_makes_it(void)
 {
 	struct attribute_list key = { 0 };
 	CU_ASSERT_EQUAL(plain(CKM_SHA256_RSA_PKCS, CKF_SIGN, &key, 100), SIZE_MAX);
-	attribute_list_set_ulong(&key, CKA_MODULUS_BITS, 2048);
+	CHECK_EQUAL(attribute_list_set_ulong(&key, CKA_MODULUS_BITS, 2048), ERR_OK);
 	CU_ASSERT_EQUAL(plain(CKM_SHA256_RSA_PKCS, CKF_SIGN, &key, 100), 256);
-	attribute_list_set_ulong(&key, CKA_MODULUS_BITS, 2047);
+	CHECK_EQUAL(attribute_list_set_ulong(&key, CKA_MODULUS_BITS, 2047), ERR_OK);
 	CU_ASSERT_EQUAL(plain(CKM_RSA_PKCS_PSS, CKF_SIGN, &key, 32), 256);
-	attribute_list_set(&key, CKA_MODULUS, "\0\0\x80" "1234567", 10);
+	CHECK_EQUAL(attribute_list_set(&key, CKA_MODULUS, "\0\0\x80" "1234567", 10), ERR_OK);
 	CU_ASSERT_EQUAL(plain(CKM_RSA_PKCS, CKF_SIGN, &key, 1), 8);
 	attribute_list_finish(&key);
-	attribute_list_set(&key, CKA_EC_PARAMS, "\x06\x05\x2b\x81\x04\x00\x23", 7);
+	CHECK_EQUAL(attribute_list_set(&key, CKA_EC_PARAMS, "\x06\x05\x2b\x81\x04\x00\x23", 7), ERR_OK);
 	CU_ASSERT_EQUAL(plain(CKM_ECDSA_SHA512, CKF_SIGN, &key, 100), 132);
-	attribute_list_set(&key, CKA_EC_PARAMS, "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07", 10);
+	CHECK_EQUAL(attribute_list_set(&key, CKA_EC_PARAMS, "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07", 10), ERR_OK);
 	CU_ASSERT_EQUAL(plain(CKM_ECDSA, CKF_SIGN, &key, 32), 64);
-	attribute_list_set(&key, CKA_EC_PARAMS, "\x06\x01\x2b", 3);
+	CHECK_EQUAL(attribute_list_set(&key, CKA_EC_PARAMS, "\x06\x01\x2b", 3), ERR_OK);
 	CU_ASSERT_EQUAL(plain(CKM_ECDSA, CKF_SIGN, &key, 32), SIZE_MAX);
 	attribute_list_finish(&key);
 	CU_ASSERT_EQUAL(plain(CKM_SHA256_HMAC, CKF_SIGN, &key, 5), 32);
@@ -47,11 +47,11 @@ static void a_signature_is_as_long_as_its_key_makes_it(void)
 static void an_edwards_signature_is_as_long_as_rfc_8032_says(void)
 {
 	struct attribute_list key = { 0 };
-	attribute_list_set(&key, CKA_EC_PARAMS, "\x06\x03\x2b\x65\x70", 5);
+	CHECK_EQUAL(attribute_list_set(&key, CKA_EC_PARAMS, "\x06\x03\x2b\x65\x70", 5), ERR_OK);
 	CU_ASSERT_EQUAL(plain(CKM_EDDSA, CKF_SIGN, &key, 100), 64);
-	attribute_list_set(&key, CKA_EC_PARAMS, "\x06\x03\x2b\x65\x71", 5);
+	CHECK_EQUAL(attribute_list_set(&key, CKA_EC_PARAMS, "\x06\x03\x2b\x65\x71", 5), ERR_OK);
 	CU_ASSERT_EQUAL(plain(CKM_EDDSA, CKF_SIGN, &key, 100), 114);
-	attribute_list_set(&key, CKA_EC_PARAMS, "\x13\x0c" "edwards25519", 14);
+	CHECK_EQUAL(attribute_list_set(&key, CKA_EC_PARAMS, "\x13\x0c" "edwards25519", 14), ERR_OK);
 	CU_ASSERT_EQUAL(plain(CKM_EDDSA, CKF_SIGN, &key, 100), 64);
 	attribute_list_finish(&key);
 }
@@ -60,7 +60,7 @@ static void parameter_set_gives_signature_and_ciphertext(void)
 {
 	struct attribute_list key = { 0 };
 	CHECK_EQUAL(plain(CKM_ML_DSA, CKF_SIGN, &key, 100), SIZE_MAX);
-	attribute_list_set_ulong(&key, CKA_PARAMETER_SET, 2);
+	CHECK_EQUAL(attribute_list_set_ulong(&key, CKA_PARAMETER_SET, 2), ERR_OK);
 	CHECK_EQUAL(plain(CKM_HASH_ML_DSA_SHA512, CKF_SIGN, &key, 100), 3309);
 	CHECK_EQUAL(plain(CKM_SLH_DSA, CKF_SIGN, &key, 100), 7856);
 	CHECK_EQUAL(plain(CKM_ML_KEM, CKF_ENCAPSULATE, &key, 0), 1088);
@@ -74,7 +74,7 @@ static void what_is_recovered_is_at_most_the_modulus(void)
 	bool exact;
 	craton__mechanism__init(&mechanism);
 	mechanism.type = CKM_RSA_PKCS;
-	attribute_list_set_ulong(&key, CKA_MODULUS_BITS, 2048);
+	CHECK_EQUAL(attribute_list_set_ulong(&key, CKA_MODULUS_BITS, 2048), ERR_OK);
 	CU_ASSERT(size_of(&mechanism, CKF_SIGN_RECOVER, &key, 20, &exact) == 256 && exact);
 	CU_ASSERT(size_of(&mechanism, CKF_VERIFY_RECOVER, &key, 256, &exact) == 256 && !exact);
 	mechanism.type = CKM_RSA_X_509;
@@ -126,7 +126,7 @@ static void a_plaintexts_length_is_exact_only_if_nothing_is_padded(void)
 	mechanism.type = CKM_AES_CBC;
 	CU_ASSERT_EQUAL(size_of(&mechanism, CKF_DECRYPT, &key, 32, &exact), 32);
 	CU_ASSERT(exact);
-	attribute_list_set_ulong(&key, CKA_MODULUS_BITS, 2048);
+	CHECK_EQUAL(attribute_list_set_ulong(&key, CKA_MODULUS_BITS, 2048), ERR_OK);
 	mechanism.type = CKM_RSA_PKCS_OAEP;
 	CU_ASSERT_EQUAL(size_of(&mechanism, CKF_DECRYPT, &key, 256, &exact), 256);
 	CU_ASSERT(!exact);

@@ -44,9 +44,10 @@ static enum err send_request(struct audit_reader *reader, Craton__Request *reque
 static enum err complain_of_reply(const struct audit_reader *reader, const char *what,
                                   struct complaint *complaint)
 {
-	complain(complaint, ERR_DAMAGED,
-	         "%s: %s; `craton status` shows whether its directory differs from the others'",
-	         reader->admin->config.members[reader->admin->member].name, what);
+	complaint_set(
+		complaint,
+		"%s: %s; `craton status` shows whether its directory differs from the others'",
+		reader->admin->config.members[reader->admin->member].name, what);
 	return ERR_DAMAGED;
 }
 

@@ -148,7 +148,8 @@ static void give_up(struct save *save, struct backup_fetch *fetch, enum err err)
 	}
 	backup_file_discard(&save->file);
 	if (fetch->connection.member)
-		backup_fetch_end(fetch, NULL, &unheeded);
+		/* The node drops an abandoned backup by itself. */
+		(void)backup_fetch_end(fetch, NULL, &unheeded);
 }
 
 static void show(const struct save *save, const struct backup_contents *contents)
@@ -292,7 +293,8 @@ static enum err fetch_to_stdout(struct save *save, const char *folder, struct co
 	err = backup_fetch_read(&state, &contents, complaint);
 	progress_end(&save->progress);
 	if (state.connection.member)
-		backup_fetch_end(&state, NULL, &ignored);
+		/* The node drops an abandoned backup by itself. */
+		(void)backup_fetch_end(&state, NULL, &ignored);
 	if (err == ERR_OK)
 		err = copy_to_stdout(save->file.fd, complaint);
 

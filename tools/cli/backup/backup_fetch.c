@@ -79,8 +79,8 @@ enum err backup_members_find(struct admin *admin, struct backup_members *out,
 	}
 	order(admin, statuses, out);
 	if (id_is_zero(&out->cluster))
-		complain(complaint, ERR_CLOSED, "no member answers; first error: %s",
-		         statuses[0].complaint.text);
+		complaint_set(complaint, "no member answers; first error: %s",
+		              statuses[0].complaint.text);
 	member_status_release(statuses, count);
 	return id_is_zero(&out->cluster) ? ERR_CLOSED : ERR_OK;
 }
@@ -311,7 +311,8 @@ bool backup_fetch_leave_member(struct backup_fetch *fetch, enum err err)
 	if (!may_be_its_fault || !fetch->file->is_begun || members->count < 2)
 		return false;
 
-	backup_fetch_end(fetch, NULL, &(struct complaint){ "" });
+	/* The node drops an abandoned backup by itself. */
+	(void)backup_fetch_end(fetch, NULL, &(struct complaint){ "" });
 
 	members->count--;
 	for (size_t i = fetch->first; i < members->count; i++)
@@ -359,5 +360,6 @@ void backup_report_failure(struct admin *admin, bool is_follower, const struct b
 	body.index = kept->index;
 	body.era = kept->era;
 	body.failure = copy.text;
-	admin_mutate(admin, REQUEST_FOR(backup_end, &body), NULL, &(struct complaint){ "" });
+	/* The backup's own failure is the error to report. */
+	(void)admin_mutate(admin, REQUEST_FOR(backup_end, &body), NULL, &(struct complaint){ "" });
 }

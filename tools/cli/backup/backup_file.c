@@ -158,7 +158,7 @@ enum err backup_file_restart(struct backup_file *file, const struct id *id,
 
 	/* The next attempt and backup_file_discard need the name that the file still has. */
 	if (err != ERR_OK)
-		name_part(file, &old_id, NULL);
+		(void)name_part(file, &old_id, NULL); /* this name has been made before */
 	return err;
 }
 

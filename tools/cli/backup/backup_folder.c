@@ -244,8 +244,8 @@ struct backup_entry backup_folder_find_sound(const char *folder, const struct id
 	struct backup_entry found = { .is_sound = false };
 	struct complaint ignored = { "" };
 
-	gather(folder, cluster, SUFFIX, "", &entries, &ignored);
-	gather(folder, cluster, SUFFIX_FOLLOWED, "", &entries, &ignored);
+	(void)gather(folder, cluster, SUFFIX, "", &entries, &ignored);
+	(void)gather(folder, cluster, SUFFIX_FOLLOWED, "", &entries, &ignored);
 	if (entries.count)
 		qsort(entries.list, entries.count, sizeof *entries.list, compare_latest_first);
 

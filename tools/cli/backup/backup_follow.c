@@ -232,7 +232,8 @@ static enum err watch_cluster(struct follower *follower, struct complaint *compl
 {
 	struct admin_connection connection = { .channel = NULL };
 	follower->admin.config.command_ms = PATIENCE_MS;
-	admin_learn_members(&follower->admin, NULL, &(struct complaint){ "" });
+	/* The members of the file have to do. */
+	(void)admin_learn_members(&follower->admin, NULL, &(struct complaint){ "" });
 	enum err err = backup_members_find(&follower->admin, &follower->members, complaint);
 	for (size_t i = 0; !connection.channel && i < follower->members.count &&
 	                   !id_is_zero(&follower->members.cluster);

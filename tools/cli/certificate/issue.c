@@ -242,15 +242,16 @@ static enum err hand_out_request(struct issuance *issuance, const char *given_te
 		return err;
 
 	bool is_node = issuance->identity.kind == IDENTITY_NODE;
-	complain(complaint, ERR_NOT_YET,
-	         "no authority's key was found; name its folder with --authority DIR. With a "
-	         "company's PKI, have %s signed with subjectAltName = URI:%s and extendedKeyUsage "
-	         "= %s, and repeat this command with --certificate FILE",
-	         request.text, identity, is_node ? "serverAuth, clientAuth" : "clientAuth");
+	complaint_set(
+		complaint,
+		"no authority's key was found; name its folder with --authority DIR. With a "
+		"company's PKI, have %s signed with subjectAltName = URI:%s and extendedKeyUsage "
+		"= %s, and repeat this command with --certificate FILE",
+		request.text, identity, is_node ? "serverAuth, clientAuth" : "clientAuth");
 
 	char settings[PATH_MAX];
 	if (!admin_conf_find(issuance->options->conf, settings) && !getenv("CRATON_CONF"))
-		complain(complaint, ERR_NOT_YET, "%s. %s", complaint->text, advice_find_settings());
+		complaint_set(complaint, "%s. %s", complaint->text, advice_find_settings());
 	return ERR_NOT_YET;
 }
 

@@ -48,8 +48,9 @@ static pki_certificates *read_archived_chain(const struct issue_output *output)
 		struct tar_member file;
 		while (!chain && tar_read_member(&rest, &file, NULL) == ERR_OK)
 			if (strcmp(file.name, name.text) == 0)
-				pki_certificates_parse(file.content.data, file.content.size,
-				                       file.name, &chain, NULL);
+				/* `chain` stays NULL. */
+				(void)pki_certificates_parse(file.content.data, file.content.size,
+				                             file.name, &chain, NULL);
 	}
 	buf_finish(&data);
 	return chain;
@@ -70,7 +71,7 @@ static pki_certificates *read_written_chain(const struct issuance *issuance)
 	}
 
 	pki_certificates *chain = NULL;
-	pki_certificates_read(file.text, &chain, NULL);
+	(void)pki_certificates_read(file.text, &chain, NULL); /* `chain` stays NULL */
 	return chain;
 }
 

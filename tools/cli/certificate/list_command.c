@@ -136,7 +136,7 @@ ADMIN_COMMAND(certificate_list_run)(struct admin *admin, const struct options *o
 {
 	struct certificate_inventory inventory;
 	/* without the list, the members of the file have to do */
-	admin_learn_members(admin, NULL, NULL);
+	(void)admin_learn_members(admin, NULL, NULL);
 	enum err err = inventory_fetch(admin, &inventory, complaint);
 	if (err == ERR_OK && options->json)
 		print_json(&inventory);

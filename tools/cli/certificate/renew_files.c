@@ -40,7 +40,7 @@ enum err renew_replace_files(const char *certificate_file, const pki_certificate
 	};
 	enum err err = pki_pair_save(&pair, complaint);
 	if (err != ERR_OK)
-		complain(complaint, err, "%s; correct that, then repeat the command",
-		         complaint->text);
+		complaint_set(complaint, "%s; correct that, then repeat the command",
+		              complaint->text);
 	return err;
 }

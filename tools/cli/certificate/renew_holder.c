@@ -129,7 +129,8 @@ static enum err install_answer(struct holder_renewal *holder, const Craton__Rene
 	if (err != ERR_OK)
 		return err;
 	unlink(holder->next_file.text);
-	admin_mutate(holder->admin, REQUEST_FOR(renewal_request, NULL), NULL, NULL);
+	/* A request that is not withdrawn expires. */
+	(void)admin_mutate(holder->admin, REQUEST_FOR(renewal_request, NULL), NULL, NULL);
 	renew_print_line(holder->chain);
 	report_state(holder, holder->chain, "renewed");
 	return ERR_OK;

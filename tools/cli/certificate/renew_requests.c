@@ -109,10 +109,10 @@ static bool answer_request(struct renew_job *job, const struct trust_member *sou
 	struct renewal_claim claim;
 	enum err err = renewal_request_verify(request, &claim, &complaint);
 	if (err != ERR_OK)
-		complain(&complaint, err,
-		         "%s. Nodes refuse such a request, so a node may be captured; %s has "
-		         "passed it on",
-		         complaint.text, source->name);
+		complaint_set(&complaint,
+		              "%s. Nodes refuse such a request, so a node may be captured; %s has "
+		              "passed it on",
+		              complaint.text, source->name);
 	if (err == ERR_OK && (err = check_request(job, source, &claim, &complaint)) == ERR_NOT_YET)
 		err = ERR_OK;
 	else if (err == ERR_OK)

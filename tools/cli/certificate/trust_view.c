@@ -85,21 +85,22 @@ static void fetch_member(const struct trust_view *view, struct trust_member *mem
 	struct admin_connection connection;
 	const Craton__Member *listed = find_admitted(view->list->member_list, member->name);
 	if (listed && listed->is_revoked) {
-		complain(&member->complaint, ERR_REFUSED, "%s: " IS_REVOKED, member->name);
+		complaint_set(&member->complaint, "%s: " IS_REVOKED, member->name);
 		return;
 	}
 	if (!member->member) {
-		complain(&member->complaint, ERR_CLOSED,
-		         "%s: has no address for clients; add [member %s] to %s, or make the "
-		         "change on its host",
-		         member->name, member->name, admin->config.file);
+		complaint_set(&member->complaint,
+		              "%s: has no address for clients; add [member %s] to %s, or make the "
+		              "change on its host",
+		              member->name, member->name, admin->config.file);
 		return;
 	}
 	if (admin_connect(admin, member->member, &connection, &member->complaint) != ERR_OK)
 		return;
 	if (fetch_state(&connection, admin->config.command_ms, member) == ERR_OK) {
-		admin_exchange(&connection, REQUEST_FOR(certificate_list, NULL),
-		               admin->config.command_ms, &member->records, NULL);
+		/* `records` stays NULL. */
+		(void)admin_exchange(&connection, REQUEST_FOR(certificate_list, NULL),
+		                     admin->config.command_ms, &member->records, NULL);
 	} else {
 		reply_free(member->state);
 		member->state = NULL;

@@ -131,7 +131,8 @@ static void fetch_replies(struct admin *admin, struct checkup_replies *replies)
 	struct complaint ignored = { "" };
 	Craton__SlotListRequest slots = CRATON__SLOT_LIST_REQUEST__INIT;
 	slots.wants_exposed_keys = true;
-	admin_read(admin, REQUEST_FOR(slot_list, &slots), &replies->slots, &ignored);
+	/* `slots` stays NULL. */
+	(void)admin_read(admin, REQUEST_FOR(slot_list, &slots), &replies->slots, &ignored);
 }
 
 static enum err run_checks(struct admin *admin, const struct cluster_status *status,

@@ -446,6 +446,6 @@ enum err output_write(const struct issue_output *output, const pki_certificates 
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 
 	if (err == ERR_IO)
-		complain(complaint, err, "%s; repeat the command afterwards", complaint->text);
+		complaint_set(complaint, "%s; repeat the command afterwards", complaint->text);
 	return err;
 }

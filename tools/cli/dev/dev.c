@@ -157,7 +157,7 @@ static enum err make_new(const struct options *options, const char *dir, struct 
 		return err;
 	err = make(&held->dev, options->witness, programs, complaint);
 	if (err != ERR_OK)
-		dev_halt(&held->dev, NULL);
+		(void)dev_halt(&held->dev, NULL); /* `err` is the error to report */
 	return err;
 }
 

@@ -48,9 +48,9 @@ static enum err find_running(const struct dev *dev, const struct dev_node **out,
 	admin_close(&admin);
 	if (*out)
 		return ERR_OK;
-	complain(complaint, ERR_BUSY,
-	         "no node serves; start the cluster first: craton dev start --dir %s",
-	         shell_word_quote(dev->dir).text);
+	complaint_set(complaint,
+	              "no node serves; start the cluster first: craton dev start --dir %s",
+	              shell_word_quote(dev->dir).text);
 	return ERR_BUSY;
 }
 

@@ -166,7 +166,7 @@ const struct dev_node *dev_find_node(const struct dev *dev, const char *name, st
 			return &dev->nodes[i];
 		snprintf(names + strlen(names), sizeof names - strlen(names), " %s", dev->nodes[i].name);
 	}
-	complain(complaint, ERR_NOT_FOUND, "unknown node %s; the nodes are:%s", name, names);
+	complaint_set(complaint, "unknown node %s; the nodes are:%s", name, names);
 	return NULL;
 }
 

@@ -109,8 +109,7 @@ static void say_why_not(const struct dev_node *node, const struct member_status 
 	                          : status->complaint.text;
 	bool is_surveying = body && strcmp(body->state, "starting") == 0 &&
 	                    strstr(body->waits_for, SURVEY_TEXT);
-	complain(complaint, ERR_OK, "node %s: %s", node->name,
-	         is_surveying ? body->waits_for : what);
+	complaint_set(complaint, "node %s: %s", node->name, is_surveying ? body->waits_for : what);
 }
 
 /* How many more nodes have to run before they can elect a leader. */

@@ -21,8 +21,9 @@ static enum err read_archive(const char *path, struct buf *data, struct complain
 	int fd = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
 	enum err err = fd < 0 ? ERR_IO : file_read_all(fd, data);
 	if (err != ERR_OK)
-		complain(complaint, err, "%s: %s; name the archive that `craton client add` wrote",
-		         path, err == ERR_TOO_BIG ? "it is larger than 4 MiB" : strerror(errno));
+		complaint_set(complaint, "%s: %s; name the archive that `craton client add` wrote",
+		              path,
+		              err == ERR_TOO_BIG ? "it is larger than 4 MiB" : strerror(errno));
 
 	close(fd);
 	return err;

@@ -229,7 +229,7 @@ static enum err write_key(const struct client_install *job, const char *draft)
 		                                          FILE_SET_OWNER } };
 	err = file_save(path.text, (struct bytes){ text->data, text->size }, &options, NULL);
 	if (err != ERR_OK)
-		report_unwritten(job);
+		(void)report_unwritten(job); /* only the text is needed */
 	secret_destroy(text);
 	return err;
 }
@@ -300,7 +300,8 @@ static enum err create_folder_locked(const struct client_install *job, const cha
 
 		/* If the rename succeeded but its sync failed, undo the rename. */
 		if (!path_exists(draft))
-			file_rename(job->folder.text, draft.text);
+			/* `err` is the error to report. */
+			(void)file_rename(job->folder.text, draft.text);
 	}
 	remove_draft(draft.text);
 	return err;

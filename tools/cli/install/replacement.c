@@ -103,9 +103,11 @@ bool install_is_repeated(const struct client_install *job)
 	if (path_exists(job->file) && install_check_protected(job->file.text, &ignored) == ERR_OK &&
 	    client_config_read(job->file.text, &present.config, &warnings, &ignored) == ERR_OK &&
 	    present.config.key_file) {
-		pki_certificates_read(present.config.authority_file, &present.authorities,
-		                      &ignored);
-		pki_certificates_read(present.config.certificate_file, &present.chain, &ignored);
+		/* An unreadable file matches nothing. */
+		(void)pki_certificates_read(present.config.authority_file, &present.authorities,
+		                            &ignored);
+		(void)pki_certificates_read(present.config.certificate_file, &present.chain,
+		                            &ignored);
 	}
 
 	const char *mismatch = find_mismatch(&job->archive, &present);
@@ -156,8 +158,9 @@ static enum err write_files(const struct client_install *job, const struct prese
 static enum err replace_locked(struct client_install *job, struct present_client *present)
 {
 	struct complaint ignored;
-	pki_certificates_read(present->authority_file.text, &present->authorities, &ignored);
-	pki_certificates_read(present->certificate_file.text, &present->chain, &ignored);
+	/* An unreadable file matches nothing. */
+	(void)pki_certificates_read(present->authority_file.text, &present->authorities, &ignored);
+	(void)pki_certificates_read(present->certificate_file.text, &present->chain, &ignored);
 
 	const char *mismatch = find_mismatch(&job->archive, present);
 	if (mismatch && !job->options->force && !job->is_repeated)

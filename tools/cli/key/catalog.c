@@ -40,7 +40,7 @@ static enum err open_inventory(const struct options *options, bool needs_current
 	enum err err = fetch_slots(out, complaint);
 	if (err != ERR_OK)
 		return err;
-	admin_learn_members(&out->admin, NULL, NULL);
+	(void)admin_learn_members(&out->admin, NULL, NULL); /* the members of the file have to do */
 	out->flush = audit_flush_members(&out->admin);
 	return ERR_OK;
 }
@@ -265,7 +265,8 @@ enum err catalog_choose_slot(struct catalog *catalog, const struct options *opti
 		return find_slot_of_uri(slots, name, slot, complaint);
 	/* it leaves 0 if the settings do not decide */
 	if (name && !given && !catalog->admin.is_stale)
-		module_settings_choose_slot(&catalog->admin, NULL, slot, &(struct complaint){ "" });
+		(void)module_settings_choose_slot(&catalog->admin, NULL, slot,
+		                                  &(struct complaint){ "" });
 	return ERR_OK;
 }
 

@@ -66,7 +66,7 @@ struct key_kind key_kind_continue(const struct key_versions *versions)
 	for (size_t i = 0; i < COUNT(kinds); i++)
 		if (kinds[i].type == CKK_AES && kinds[i].size == size)
 			return kinds[i];
-	key_kind_find(KEY_KIND_DEFAULT, &kind, NULL);
+	(void)key_kind_find(KEY_KIND_DEFAULT, &kind, NULL); /* the default exists */
 	return kind;
 }
 

@@ -76,8 +76,8 @@ enum err require_find_unready(struct admin *client, const char *example, struct 
 
 		const char *reason = judge_member(client, member, example);
 		if (reason)
-			complain(reasons, ERR_REFUSED, "%sMember %s %s. ", reasons->text,
-			         member->name, reason);
+			complaint_set(reasons, "%sMember %s %s. ", reasons->text, member->name,
+			              reason);
 	}
 
 	reply_free(reply);

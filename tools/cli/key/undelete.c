@@ -12,13 +12,14 @@ static enum err find_destroyed(struct catalog *catalog, struct key_search *searc
 	search->is_destroyed = true;
 	enum err err = key_lookup(catalog, search, keys, complaint);
 	if (err == ERR_NOT_FOUND)
-		complain(complaint, err,
-		         "no destroyed key %s is kept. `craton status` shows the grace period. The "
-		         "keys of a slot that was removed or "
-		         "initialised come back with `craton slot undelete`; a restore loses those "
-		         "that are newer than its backup. A detached key comes back with `craton "
-		         "key attach`",
-		         search->name->text);
+		complaint_set(
+			complaint,
+			"no destroyed key %s is kept. `craton status` shows the grace period. The "
+			"keys of a slot that was removed or "
+			"initialised come back with `craton slot undelete`; a restore loses those "
+			"that are newer than its backup. A detached key comes back with `craton "
+			"key attach`",
+			search->name->text);
 	return err;
 }
 
@@ -75,7 +76,9 @@ static void warn_of_namesakes(struct catalog *catalog, const struct key_object *
 		                       { CKA_LABEL, (void *)label.data, label.size } };
 	const struct catalog_query query = { owner->slot, KEY_TEMPLATE(match), false,
 		                             NAMESAKES_MAX };
-	catalog_walk(catalog, &query, warn_of_namesake, &namesakes, &(struct complaint){ "" });
+	/* The search only serves a warning. */
+	(void)catalog_walk(catalog, &query, warn_of_namesake, &namesakes,
+	                   &(struct complaint){ "" });
 	char name[KEY_NAME_SIZE_MAX + 1];
 	snprintf(name, sizeof name, "%.*s", (int)key_object_name(owner).size,
 	         (const char *)label.data);
@@ -150,7 +153,8 @@ static void put_undeleted(struct catalog *catalog, struct key_member owner)
 	struct found_key key = { .parts = &owner, .count = 1 };
 	struct version_cache cache = { .is_listing = false };
 	owner.object.is_destroyed = false;
-	key_lookup_state(catalog, &key, &cache, &(struct complaint){ "" });
+	/* The key is back, even if its state stays unknown. */
+	(void)key_lookup_state(catalog, &key, &cache, &(struct complaint){ "" });
 	json_append(json_result_list("keys"), key_describe_json(catalog, &key));
 	key_object_finish(&cache.sample);
 }

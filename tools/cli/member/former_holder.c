@@ -58,7 +58,8 @@ static void print_offers(struct admin *admin, const char *name, const Craton__Re
 	}
 
 	Craton__Reply *reply = NULL;
-	admin_read(admin, REQUEST_FOR(slot_list, NULL), &reply, &(struct complaint){ "" });
+	/* `reply` stays NULL. */
+	(void)admin_read(admin, REQUEST_FOR(slot_list, NULL), &reply, &(struct complaint){ "" });
 	for (size_t i = 0; i < setup->n_offers; i++)
 		print_offer(name, setup->offers[i], reply ? reply->slot_list : NULL);
 	reply_free(reply);

@@ -61,8 +61,7 @@ static const struct client_member *find_leader(struct admin *admin, struct compl
 	}
 	member_status_release(statuses, admin->config.member_count);
 	if (!leader)
-		complain(complaint, ERR_NOT_FOUND,
-		         "no reachable member is the leader; see `craton status`");
+		complaint_set(complaint, "no reachable member is the leader; see `craton status`");
 	return leader;
 }
 

@@ -212,10 +212,10 @@ bool sponsor_token_replace_pin(struct admin *admin, struct sponsor_token *token,
 	if (*err != ERR_REFUSED ||
 	    !strstr(complaint->text, needs_so_pin(token) ? "SO PIN is wrong" : "user PIN is wrong"))
 		return false;
-	complain(complaint, *err, "%s%s", complaint->text, secret_name_origin(*pin).text);
+	complaint_set(complaint, "%s%s", complaint->text, secret_name_origin(*pin).text);
 	if (!token->is_pin_stored && admin->config.member_count > 1)
-		complain(complaint, *err, "%s. It was sent to node %s; --through names another",
-		         complaint->text, token->node);
+		complaint_set(complaint, "%s. It was sent to node %s; --through names another",
+		              complaint->text, token->node);
 	if (!token->is_pin_stored)
 		return false;
 	token->is_pin_stored = false;

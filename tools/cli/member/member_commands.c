@@ -68,9 +68,9 @@ static enum err run_task(struct admin *admin, const struct options *given, membe
 	if (err == ERR_OK)
 		err = work(&task, complaint);
 	if (retry_is_transient(err) && deadline_passed(member_task_get_deadline(&task)))
-		complain(complaint, err,
-		         "%s has not joined within %s: %s; repeat the command to continue",
-		         given->operand, given->timeout, complaint->text);
+		complaint_set(complaint,
+		              "%s has not joined within %s: %s; repeat the command to continue",
+		              given->operand, given->timeout, complaint->text);
 
 	reply_free(task.list);
 	secret_destroy(task.code);
@@ -334,8 +334,8 @@ static enum err fetch_named(struct member_task *task, const Craton__Member **out
 	if (*out)
 		return ERR_OK;
 
-	complain(complaint, ERR_NOT_FOUND,
-	         "the cluster has no member %s; `craton member list` shows all", name);
+	complaint_set(complaint, "the cluster has no member %s; `craton member list` shows all",
+	              name);
 	return ERR_NOT_FOUND;
 }
 

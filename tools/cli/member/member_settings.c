@@ -136,7 +136,8 @@ void member_settings_replace(struct member_task *task, const char *name)
 		        name, after, config->file, before, name);
 
 	/* The rest of the command must not call the old host. */
-	address_parse(&config->members[listed - config->members].address, after, NULL);
+	/* `after` is a formatted address. */
+	(void)address_parse(&config->members[listed - config->members].address, after, NULL);
 }
 
 void member_settings_move(struct member_task *task, const char *name, const char *peer_address)

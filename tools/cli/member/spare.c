@@ -236,9 +236,9 @@ static enum err take_keys(struct admin *admin, const struct options *options,
 		                       met->token_serial, met->node_folder, false };
 	enum err err = sponsor_token_prepare(admin, options, &token, &pin, complaint);
 	if (err != ERR_OK && strstr(complaint->text, "pin-file FILE"))
-		complain(complaint, err,
-		         "%s. With `craton spare create`, that option begins with --from-",
-		         complaint->text);
+		complaint_set(complaint,
+		              "%s. With `craton spare create`, that option begins with --from-",
+		              complaint->text);
 
 	for (bool is_due = err == ERR_OK; is_due;
 	     is_due = sponsor_token_replace_pin(admin, &token, &pin, &err, complaint))

@@ -210,8 +210,8 @@ static void plan_item(const struct merged_key *key, bool wants_all, struct attac
 		if (facts->object.len)
 			id_from_bytes(&item->object, facts->object.data, facts->object.len);
 		if (*facts->refusal && !*item->failure.text)
-			complain(&item->failure, ERR_REFUSED, "%s: %s",
-			         key->instances[i].member->name, facts->refusal);
+			complaint_set(&item->failure, "%s: %s", key->instances[i].member->name,
+			              facts->refusal);
 	}
 
 	if (key->is_attached)

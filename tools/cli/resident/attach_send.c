@@ -109,11 +109,11 @@ static void take_result(const Craton__KeyAttachReply *reply, struct attach_item 
 
 	const char *member = item->instance->member->name;
 	if (result && *result->refusal) {
-		complain(&item->failure, ERR_REFUSED, "%s: %s", member, result->refusal);
+		complaint_set(&item->failure, "%s: %s", member, result->refusal);
 		return;
 	}
 	if (!result || !id_from_bytes(&item->object, result->object.data, result->object.len)) {
-		complain(&item->failure, ERR_MALFORMED, "%s: its reply lacks this key", member);
+		complaint_set(&item->failure, "%s: its reply lacks this key", member);
 		return;
 	}
 
@@ -140,8 +140,8 @@ static void note_doubt(const struct attach_batch *batch)
 {
 	for (size_t i = 0; i < batch->count; i++) {
 		batch->items[i]->is_in_doubt = true;
-		complain(
-			&batch->items[i]->failure, ERR_BUSY,
+		complaint_set(
+			&batch->items[i]->failure,
 			"%s has not confirmed the request, which may still take effect. If `craton "
 			"key list` lacks the key, repeat this command; --member chooses another "
 			"member",

@@ -25,9 +25,8 @@ static void add_members(const struct admin *admin, const Craton__MemberListReply
 
 		struct member_offers *member = &lists->members[lists->count++];
 		snprintf(member->name, sizeof member->name, "%s", record->name);
-		complain(&member->complaint, ERR_CONFIG,
-		         "%s: was not asked; put [member %s] into %s", member->name, member->name,
-		         admin->config.file);
+		complaint_set(&member->complaint, "%s: was not asked; put [member %s] into %s",
+		              member->name, member->name, admin->config.file);
 	}
 
 	qsort(lists->members, lists->count, sizeof *lists->members, compare_members);
@@ -40,16 +39,16 @@ static void take_result(struct admin *admin, struct member_reply *result,
 	member->complaint = result->complaint;
 	member->is_too_old = result->connection.codes.is_unknown_request;
 	if (member->is_too_old)
-		complain(&member->complaint, ERR_REFUSED,
-		         "%s: runs an older release, which has no resident keys; upgrade it",
-		         member->name);
+		complaint_set(&member->complaint,
+		              "%s: runs an older release, which has no resident keys; upgrade it",
+		              member->name);
 	if (!result->reply)
 		return;
 
 	if (result->connection.codes.may_be_stale && admin->needs_current) {
-		complain(&member->complaint, ERR_BUSY,
-		         "%s: is out of contact with the majority; see `craton status`",
-		         member->name);
+		complaint_set(&member->complaint,
+		              "%s: is out of contact with the majority; see `craton status`",
+		              member->name);
 		return;
 	}
 

@@ -42,10 +42,11 @@ static enum err check_open_slot(const struct access_task *task, struct complaint
 		limits |= task->plan.effects[i].after != RIGHTS_ALL;
 
 	struct complaint advice;
-	complain(&advice, ERR_REFUSED,
-	         "slot %s is open to every client, with all rights. To shut out or limit one, name "
-	         "all that it admits: `craton slot access %" PRIu32 " --allow client:NAME,...`",
-	         task->slot->label, task->slot->slot);
+	complaint_set(
+		&advice,
+		"slot %s is open to every client, with all rights. To shut out or limit one, name "
+		"all that it admits: `craton slot access %" PRIu32 " --allow client:NAME,...`",
+		task->slot->label, task->slot->slot);
 	if (limits)
 		return complain(complaint, ERR_REFUSED, "%s", advice.text);
 
@@ -148,8 +149,8 @@ static enum err send_single_edits(const struct access_task *task, struct complai
 	body.slot = task->slot->slot;
 	err = admin_mutate_retrying(task->admin, REQUEST_FOR(slot_logout, &body), NULL, &cause);
 	if (err != ERR_OK)
-		complain(
-			complaint, err,
+		complaint_set(
+			complaint,
 			"the list has changed, but the logins have not ended: %s; run `craton slot "
 			"logout %" PRIu32 "`",
 			cause.text, body.slot);

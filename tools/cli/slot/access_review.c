@@ -74,7 +74,8 @@ static void note_table(struct access_review *review, const Craton__ClientListRep
 static void fetch_connections(struct admin *admin, struct access_review *review)
 {
 	struct member_reply results[MEMBERS_MAX];
-	admin_learn_members(admin, NULL, &(struct complaint){ "" });
+	/* The members of the file have to do. */
+	(void)admin_learn_members(admin, NULL, &(struct complaint){ "" });
 	admin_call_all(admin, REQUEST_FOR(client_list, NULL), admin->config.connect_ms, true,
 	               results);
 

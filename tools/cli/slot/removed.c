@@ -125,14 +125,15 @@ static const Craton__Destroyed *choose_slot(const struct removed_slots *slots,
 		return found;
 	if (count) {
 		removed_slots_print(stderr, slots, options->operand);
-		complain(complaint, ERR_CONFIG,
-		         "%s names %zu slots that can be undeleted; choose one with --number",
-		         options->operand, count);
+		complaint_set(complaint,
+		              "%s names %zu slots that can be undeleted; choose one with --number",
+		              options->operand, count);
 	} else {
-		complain(complaint, ERR_NOT_FOUND,
-		         "no removed slot %s is kept%s; `craton slot list` shows those that are, "
-		         "`craton status` the grace period",
-		         options->operand, options->number ? " under that number" : "");
+		complaint_set(
+			complaint,
+			"no removed slot %s is kept%s; `craton slot list` shows those that are, "
+			"`craton status` the grace period",
+			options->operand, options->number ? " under that number" : "");
 	}
 	return NULL;
 }

@@ -98,9 +98,9 @@ static struct complaint advise_on_lost_pin(const struct pin_change *change)
 {
 	struct complaint advice = { "" };
 	if (change->shown_role == SO)
-		complain(&advice, ERR_OK, "; if it is lost, " RESET_SO_ADVICE, change->slot->slot);
+		complaint_set(&advice, "; if it is lost, " RESET_SO_ADVICE, change->slot->slot);
 	else if (change->new_pin && change->rv == CKR_PIN_INCORRECT)
-		complain(&advice, ERR_OK, "; with the SO PIN, --reset sets a new one");
+		complaint_set(&advice, "; with the SO PIN, --reset sets a new one");
 	return advice;
 }
 
@@ -149,7 +149,7 @@ static bool send_change(void *context, const struct secret *pin)
 	change->has_ended_logins = change->err == ERR_OK && reply->slot_pin->has_ended_logins;
 	reply_free(reply);
 	if (change->err == ERR_REFUSED)
-		explain_refusal(change, change->complaint);
+		(void)explain_refusal(change, change->complaint); /* only the text is needed */
 	return change->rv == CKR_PIN_INCORRECT;
 }
 

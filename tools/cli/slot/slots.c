@@ -86,11 +86,12 @@ const Craton__SlotInfo *slot_with_id(const Craton__SlotListReply *list, uint64_t
 struct complaint slot_explain_software_refusal(uint32_t id)
 {
 	struct complaint out;
-	complain(&out, ERR_REFUSED,
-	         "slot %" PRIu32 " refuses software keys: it stores no new private or secret key. "
-	         "An administrator attaches a key of the members' tokens with `craton key attach`, "
-	         "or runs `craton slot set %" PRIu32 " --software-keys allow`",
-	         id, id);
+	complaint_set(
+		&out,
+		"slot %" PRIu32 " refuses software keys: it stores no new private or secret key. "
+		"An administrator attaches a key of the members' tokens with `craton key attach`, "
+		"or runs `craton slot set %" PRIu32 " --software-keys allow`",
+		id, id);
 	return out;
 }
 
@@ -121,17 +122,17 @@ const Craton__SlotInfo *slot_named(const Craton__SlotListReply *list, const char
 		if (!slot_is_named(list->list[i]->slot, list->list[i]->label, name))
 			continue;
 		if (found) {
-			complain(complaint, ERR_NOT_FOUND,
-			         "several slots have the label %s; use the id that `craton slot "
-			         "list` shows",
-			         name);
+			complaint_set(
+				complaint,
+				"several slots have the label %s; use the id that `craton slot "
+				"list` shows",
+				name);
 			return NULL;
 		}
 		found = list->list[i];
 	}
 	if (!found)
-		complain(complaint, ERR_NOT_FOUND,
-		         "there is no slot %s; `craton slot list` shows all", name);
+		complaint_set(complaint, "there is no slot %s; `craton slot list` shows all", name);
 	return found;
 }
 

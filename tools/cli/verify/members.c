@@ -138,7 +138,7 @@ static enum err check_state(struct verify_member *member)
 	member->has_checked_state = true;
 	member->is_stale = reply->may_be_stale;
 	member->last_place = reply->verify_state->last_place;
-	complain(&member->damage, ERR_OK, "%s", reply->verify_state->damage);
+	complaint_set(&member->damage, "%s", reply->verify_state->damage);
 	reply_free(reply);
 	return ERR_OK;
 }

@@ -166,10 +166,11 @@ static struct complaint explain_gap(const struct verify_member *member)
 	if (member->err != ERR_OK)
 		return member->complaint;
 	if (member->is_stale && !*member->damage.text)
-		complain(&gap, ERR_OK,
-		         "%s: it has no contact with a majority, so it may lack keys; see `craton "
-		         "status`",
-		         member->name);
+		complaint_set(
+			&gap,
+			"%s: it has no contact with a majority, so it may lack keys; see `craton "
+			"status`",
+			member->name);
 	return gap;
 }
 

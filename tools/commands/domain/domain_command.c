@@ -216,11 +216,12 @@ static void explain_extraction(const struct node_config *config, struct complain
 {
 	struct path record = path_join(path_parent(config->file).text, EXTRACT_LOG_FILE);
 	if (config->is_spare && path_exists(record) && strstr(complaint->text, "not in a domain"))
-		complain(complaint, ERR_NOT_FOUND,
-		         "the token is not in a domain, and `cratond extract` was run on it; see "
-		         "%s. A token that an application uses is no spare any more, and must not "
-		         "be enrolled again. Run `craton spare remove %s`, and enrol another token",
-		         record.text, config->name);
+		complaint_set(
+			complaint,
+			"the token is not in a domain, and `cratond extract` was run on it; see "
+			"%s. A token that an application uses is no spare any more, and must not "
+			"be enrolled again. Run `craton spare remove %s`, and enrol another token",
+			record.text, config->name);
 }
 
 /* The report is a stream and has no draft: it may be a pipe, and by the time that it is complete,

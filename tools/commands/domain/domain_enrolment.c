@@ -246,9 +246,9 @@ static void record_spare(const struct node_config *config, struct enrol_request 
 	struct complaint why = { "" };
 	enum err err = ERR_CLOSED;
 	if (!armour_await_enrolled())
-		complain(&why, err, "the other token did not confirm that it imported the keys");
+		complaint_set(&why, "the other token did not confirm that it imported the keys");
 	else if (config->is_spare)
-		complain(&why, err, "%s is not a node", config->name);
+		complaint_set(&why, "%s is not a node", config->name);
 	else
 		err = send_spare(config, spare, &why);
 	if (err == ERR_OK)
@@ -340,7 +340,8 @@ static enum err record_export(struct domain_invocation *task, const struct enrol
 	enum err err = command_audit_record_export(task->config, task->caller, request, false,
 	                                           &task->complaint);
 	if (err == ERR_OK)
-		call_own_node(task->config, REQUEST_FOR(usage_flush, NULL), &reply, NULL);
+		/* The record waits in the spool. */
+		(void)call_own_node(task->config, REQUEST_FOR(usage_flush, NULL), &reply, NULL);
 	reply_free(reply);
 	return err;
 }

@@ -74,17 +74,18 @@ static const Craton__SlotInfo *choose_slot(struct offer_command *command)
 	}
 
 	if (!found)
-		complain(&command->complaint, ERR_NOT_FOUND,
-		         "no slot has the label \"%s\"; `craton slot list` shows the slots", label);
+		complaint_set(&command->complaint,
+		              "no slot has the label \"%s\"; `craton slot list` shows the slots",
+		              label);
 	else if (serial)
-		complain(
-			&command->complaint, ERR_REFUSED,
+		complaint_set(
+			&command->complaint,
 			"slot \"%s\" has the serial %s, not %s, and nothing was offered; the audit "
 			"trail shows who created it",
 			label, found->serial, serial);
 	else if (count > 1)
-		complain(&command->complaint, ERR_REFUSED,
-		         "%zu slots have the label \"%s\"; add --serial SERIAL", count, label);
+		complaint_set(&command->complaint,
+		              "%zu slots have the label \"%s\"; add --serial SERIAL", count, label);
 	else
 		return found;
 	return NULL;

@@ -29,9 +29,9 @@ static Craton__Reply *ask_node(const struct node_config *config, const struct id
 	                   local_call_run(&local, REQUEST_FOR(status, NULL), &reply) == ERR_OK;
 
 	if (!has_replied || !reply->status || !id_equal(&local.cluster, cluster))
-		complain(why, ERR_CLOSED, "node %s does not answer on a Unix socket", config->name);
+		complaint_set(why, "node %s does not answer on a Unix socket", config->name);
 	else if (!reply->status->in_contact)
-		complain(why, ERR_CLOSED, "node %s has no contact with a majority", config->name);
+		complaint_set(why, "node %s has no contact with a majority", config->name);
 	else
 		return reply;
 
@@ -81,8 +81,7 @@ static void try_settings(const char *file, const struct id *cluster, struct live
 	if (live->status)
 		return;
 
-	complain(&live->why, ERR_CLOSED, "no member of this cluster serves at the addresses in %s",
-	         file);
+	complaint_set(&live->why, "no member of this cluster serves at the addresses in %s", file);
 	admin_close(&live->admin);
 }
 
@@ -104,8 +103,7 @@ static void ask_as_administrator(const struct node_config *config, const struct 
                                  struct live_cluster *live)
 {
 	struct path noted = setup_find_spare_admin(config), usual = find_usual_settings();
-	complain(&live->why, ERR_NOT_FOUND,
-	         "no admin.conf was found (CRATON_ADMIN_CONF can name one)");
+	complaint_set(&live->why, "no admin.conf was found (CRATON_ADMIN_CONF can name one)");
 
 	if (path_exists(noted))
 		try_settings(noted.text, cluster, live);

@@ -29,7 +29,7 @@ static void note_unchecked(const struct review_task *task, struct path what)
 static void raise_objection(const struct review_task *task, struct path text)
 {
 	if (!*task->review->objection.text)
-		complain(&task->review->objection, ERR_REFUSED, "%s", text.text);
+		complaint_set(&task->review->objection, "%s", text.text);
 }
 
 static bool is_retired(const struct removal *removal, const uint8_t *id)

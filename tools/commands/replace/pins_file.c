@@ -208,7 +208,8 @@ enum err pins_file_load(struct pins_file *file, struct complaint *complaint)
 		for (enum pin_index index = 0; err == ERR_OK && index < PINS_OF_SLOT; index++) {
 			struct pins_entry *entry = &file->sections[i].entries[index];
 			err = load_entry(entry, complaint);
-			pins_file_locate(file, entry->line, err, complaint);
+			/* It returns `err`. */
+			(void)pins_file_locate(file, entry->line, err, complaint);
 		}
 	}
 	return err;

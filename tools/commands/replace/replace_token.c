@@ -207,7 +207,8 @@ void replace_discard_domain(struct replace_task *task)
 		return;
 
 	if (remove_keys(task, &why) == ERR_OK)
-		file_unlink(locate_note(task).text);
+		/* A note that stays only repeats the removal. */
+		(void)file_unlink(locate_note(task).text);
 	else
 		fprintf(stderr,
 		        "cratond: warning: unused new domain keys may stay in the token until this "

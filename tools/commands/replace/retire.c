@@ -78,9 +78,9 @@ static enum err read_backup(struct retire_task *task)
 			&task->history, setting->name,
 			&(struct bytes){ setting->value.data, setting->value.len });
 		if (err != ERR_OK)
-			complain(&task->complaint, err,
-			         "the former domains in %s cannot be read (%s)", name,
-			         err_name(err));
+			complaint_set(&task->complaint,
+			              "the former domains in %s cannot be read (%s)", name,
+			              err_name(err));
 	}
 
 	backup_reader_close(reader);

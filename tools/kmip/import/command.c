@@ -349,12 +349,11 @@ static bool handle_object(struct kmip_import *import, struct kmip_copier *copier
 
 	if (was_destroyed && import->revivals.are_skipped) {
 		copy.outcome = COPY_SKIPPED;
-		complain(&copy.reason, ERR_OK, "it was destroyed in the slot");
+		complaint_set(&copy.reason, "it was destroyed in the slot");
 	} else if (is_valid) {
 		can_continue = kmip_copy_object(copier, &copy);
 	} else {
-		complain(&copy.reason, ERR_REFUSED,
-		         "an identifier has 1 to 255 bytes here, and no NUL");
+		complaint_set(&copy.reason, "an identifier has 1 to 255 bytes here, and no NUL");
 	}
 
 	import->handled++;

@@ -157,8 +157,9 @@ static void describe_states(struct kmip_copy *copy, const struct import_job *job
 	else if (job->given_state > job->stored_state)
 		advice = "revoke the copy too, with `craton-kmip revoke`";
 
-	complain(&copy->reason, ERR_REFUSED, "it is %s at the source, but %s in the slot; %s",
-	         kmip_state_name(job->given_state), kmip_state_name(job->stored_state), advice);
+	complaint_set(&copy->reason, "it is %s at the source, but %s in the slot; %s",
+	              kmip_state_name(job->given_state), kmip_state_name(job->stored_state),
+	              advice);
 }
 
 static void describe_conflict(struct copy_work *work, const struct import_job *job)
@@ -169,10 +170,10 @@ static void describe_conflict(struct copy_work *work, const struct import_job *j
 	if (job->stored_state)
 		describe_states(copy, job);
 	else if (job->was_present)
-		complain(&copy->reason, ERR_REFUSED, "in the slot, %s", work->target.failure.text);
+		complaint_set(&copy->reason, "in the slot, %s", work->target.failure.text);
 	else
-		complain(&copy->reason, ERR_REFUSED,
-		         "in the slot, an object outside the group has this identifier");
+		complaint_set(&copy->reason,
+		              "in the slot, an object outside the group has this identifier");
 }
 
 /* Returns the encoded value in a managed object of any type. */

@@ -32,10 +32,11 @@ static int verify_source(X509_STORE_CTX *store, void *context)
 	if (source->fingerprint.count &&
 	    !fingerprint_matches(&source->fingerprint, hash, sizeof hash)) {
 		X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
-		complain(&source->distrust, ERR_CONFIG,
-		         "the server's certificate has another fingerprint, %s; check --from and "
-		         "--fingerprint",
-		         hex_format(hash, sizeof hash).text);
+		complaint_set(
+			&source->distrust,
+			"the server's certificate has another fingerprint, %s; check --from and "
+			"--fingerprint",
+			hex_format(hash, sizeof hash).text);
 		return false;
 	}
 
@@ -43,11 +44,12 @@ static int verify_source(X509_STORE_CTX *store, void *context)
 		return true;
 
 	int error = X509_STORE_CTX_get_error(store);
-	complain(&source->distrust, ERR_CONFIG,
-	         "the server's certificate is refused: %s; %s. Or confirm on the server that its "
-	         "SHA-256 is %s, and give that with --fingerprint instead of --authority",
-	         X509_verify_cert_error_string(error), advise_on_certificate(error),
-	         hex_format(hash, sizeof hash).text);
+	complaint_set(
+		&source->distrust,
+		"the server's certificate is refused: %s; %s. Or confirm on the server that its "
+		"SHA-256 is %s, and give that with --fingerprint instead of --authority",
+		X509_verify_cert_error_string(error), advise_on_certificate(error),
+		hex_format(hash, sizeof hash).text);
 
 	return false;
 }

@@ -93,7 +93,7 @@ static CK_RV send_pin(struct service *service, const struct key_slot *slot,
 		.guard = &guard,
 	};
 	atomic_fetch_add(&service->login_count, 1);
-	token_log_in(&login, refusal);
+	(void)token_log_in(&login, refusal); /* the verdict is in login.rv */
 
 	if (login.rv == CKR_PIN_LOCKED)
 		service->next_login_ms = deadline_in(LOGIN_PAUSE_MS);

@@ -7,7 +7,7 @@
 struct complaint slot_explain_code(CK_RV rv)
 {
 	struct complaint words = { "" };
-	key_explain(rv, &words, "slot");
+	(void)key_explain(rv, &words, "slot"); /* only the text is needed */
 	return words;
 }
 

@@ -49,23 +49,25 @@ static struct complaint explain_failure(const struct watchdog_entry *entry)
 	CK_RV rv = entry->progress.rv;
 
 	if (rv == CKR_DEVICE_REMOVED || rv == CKR_TOKEN_NOT_PRESENT)
-		complain(&cause, ERR_REFUSED,
-		         "the members serve, but not the cluster, slot or client with which "
-		         "this server began; if it was replaced on purpose, restart craton-kmip");
+		complaint_set(
+			&cause,
+			"the members serve, but not the cluster, slot or client with which "
+			"this server began; if it was replaced on purpose, restart craton-kmip");
 	else if (*entry->object)
-		complain(&cause, ERR_DAMAGED,
-		         "the cluster serves, but no member can read the object %s "
-		         "(PKCS#11 code 0x%lx); see `craton status` and the nodes' logs",
-		         entry->object, rv);
+		complaint_set(&cause,
+		              "the cluster serves, but no member can read the object %s "
+		              "(PKCS#11 code 0x%lx); see `craton status` and the nodes' logs",
+		              entry->object, rv);
 	else if (rv != CKR_OK)
-		complain(&cause, ERR_REFUSED,
-		         "the cluster serves, but the request keeps failing (PKCS#11 code 0x%lx); "
-		         "see `craton status` and the nodes' logs",
-		         rv);
+		complaint_set(
+			&cause,
+			"the cluster serves, but the request keeps failing (PKCS#11 code 0x%lx); "
+			"see `craton status` and the nodes' logs",
+			rv);
 	else
-		complain(&cause, ERR_REFUSED,
-		         "the cluster serves, but keeps rejecting the change or the login; "
-		         "see the earlier lines of this log, and the audit trail");
+		complaint_set(&cause,
+		              "the cluster serves, but keeps rejecting the change or the login; "
+		              "see the earlier lines of this log, and the audit trail");
 	return cause;
 }
 
@@ -127,7 +129,8 @@ static void report_outage(struct kmip_watchdog *watchdog, const struct service_d
 		return;
 
 	if (!*reason.text)
-		key_explain(rv == CKR_OK ? CKR_DEVICE_ERROR : rv, &reason, "slot");
+		/* Only the text is needed. */
+		(void)key_explain(rv == CKR_OK ? CKR_DEVICE_ERROR : rv, &reason, "slot");
 	if (reminder_is_due(&watchdog->outage_line, reason.text))
 		log_warn("kmip", "request waits for the cluster reason=\"%s\"", reason.text);
 }

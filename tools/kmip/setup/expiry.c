@@ -203,7 +203,7 @@ static void check_clients(struct expiry_watch *watch)
 {
 	const char *path = watch->settings->clients_file;
 	struct client_file file;
-	client_file_read(path, &file, NULL);
+	(void)client_file_read(path, &file, NULL); /* the server reports an unreadable file */
 	for (size_t i = 0; i < file.count; i++) {
 		const struct client_entry *entry = &file.entries[i];
 		int64_t end_ms = entry->certificate ? kmip_expiry_read_end_ms(entry->certificate)

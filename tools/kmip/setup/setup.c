@@ -188,7 +188,7 @@ enum err kmip_setup_load_settings(struct kmip_setup *setup)
 	struct client_config config;
 	struct config_warnings warnings = { .count = 0 };
 	struct complaint ignored;
-	client_config_read(setup->settings->conf_file, &config, &warnings, &ignored);
+	(void)client_config_read(setup->settings->conf_file, &config, &warnings, &ignored);
 	client_config_release(&config);
 	return ERR_OK;
 }

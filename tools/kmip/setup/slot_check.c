@@ -30,8 +30,9 @@ static Craton__Reply *fetch_slots(const struct client_config *config,
 	if (channel_connect(&member->address, tls, &node, deadline, &channel) == ERR_OK &&
 	    call_hello_for_reply(channel, "craton-kmip", deadline, &hello) == ERR_OK &&
 	    call_judge_hello(hello) == ERR_OK)
-		call(channel, &request, config->connect_ms, deadline_in(config->connect_ms),
-		     &reply);
+		/* `reply` stays NULL. */
+		(void)call(channel, &request, config->connect_ms, deadline_in(config->connect_ms),
+		           &reply);
 
 	reply_free(hello);
 	channel_close(channel);
@@ -109,7 +110,7 @@ static enum err try_login(const struct kmip_setup *setup, const struct secret *p
 	if (rv == CKR_OK)
 		rv = token_open_session(library.p11, login.slot, TOKEN_READ_ONLY, &login.session);
 	if (rv == CKR_OK) {
-		token_log_in(&login, NULL);
+		(void)token_log_in(&login, NULL); /* the verdict is in login.rv */
 		rv = login.rv;
 	}
 	library.p11->C_Finalize(NULL);
@@ -132,11 +133,12 @@ static enum err try_login_as_service(const struct kmip_setup *setup, const struc
 		                "cannot act as the user " SERVICE_USER ": %s", strerror(errno));
 
 	if (err == ERR_CONFIG)
-		complain(setup->complaint, err,
-		         "%s. The user " SERVICE_USER
-		         " must be able to read the slot's files: chown its key for the cluster to "
-		         "that user, or use `craton client add --user " SERVICE_USER "`",
-		         setup->complaint->text);
+		complaint_set(
+			setup->complaint,
+			"%s. The user " SERVICE_USER
+			" must be able to read the slot's files: chown its key for the cluster to "
+			"that user, or use `craton client add --user " SERVICE_USER "`",
+			setup->complaint->text);
 	return err;
 }
 

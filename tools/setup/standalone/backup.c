@@ -53,7 +53,7 @@ enum err standalone_survey_backups(const char *folder, struct backup_survey *out
 bool standalone_has_backup(const char *folder)
 {
 	struct backup_survey survey;
-	standalone_survey_backups(folder, &survey, NULL, NULL);
+	(void)standalone_survey_backups(folder, &survey, NULL, NULL);
 	return survey.count > 0;
 }
 
@@ -65,7 +65,7 @@ bool standalone_is_backup_folder_full(const char *folder)
 	if (statfs(folder, &system) != 0)
 		return false;
 
-	standalone_survey_backups(folder, &survey, NULL, NULL);
+	(void)standalone_survey_backups(folder, &survey, NULL, NULL);
 	uint64_t free_size = system.f_bavail * (uint64_t)system.f_bsize;
 	return (system.f_blocks && free_size <= survey.size) || (system.f_files && !system.f_ffree);
 }
@@ -189,8 +189,8 @@ void standalone_hand_over_backups(struct standalone *server)
 {
 	struct backup_survey survey;
 	if (server->is_system)
-		standalone_survey_backups(server->record.backup.text, &survey, give_to_node_user,
-		                          server);
+		(void)standalone_survey_backups(server->record.backup.text, &survey,
+		                                give_to_node_user, server);
 }
 
 /* The user craton may have another uid on a new server, so it is also made the owner of the lost
@@ -206,9 +206,9 @@ static enum err open_folder(struct standalone *server)
 		                "--backup %s: cannot be created: %s", folder, file_strerror(errno));
 
 	if (server->is_system) {
-		standalone_survey_backups(folder, &survey, give_to_node_user, server);
+		(void)standalone_survey_backups(folder, &survey, give_to_node_user, server);
 		if (!survey.other_count || (survey.count && server->record.is_restored))
-			give_to_node_user(server, path_join(folder, ".").text);
+			(void)give_to_node_user(server, path_join(folder, ".").text);
 	}
 
 	if (standalone_can_write_backups(server))

@@ -288,9 +288,9 @@ enum err standalone_find_sponsor(struct standalone *server, const struct standal
 {
 	struct standalone_node *node = choose_sponsor(server, excluded);
 	if (!node) {
-		complain(&server->complaint, ERR_CLOSED,
-		         "no node has both a working token and contact with a majority; see "
-		         "`craton status`");
+		complaint_set(&server->complaint,
+		              "no node has both a working token and contact with a majority; see "
+		              "`craton status`");
 		return ERR_CLOSED;
 	}
 
@@ -366,7 +366,7 @@ static enum err admit_node(struct standalone *server, struct subcommand *add,
 		if (strcmp(shown.text, act) == 0)
 			continue;
 
-		complain(&shown, ERR_OK, "%s", act);
+		complaint_set(&shown, "%s", act);
 		standalone_explain_votes(server);
 		fprintf(stderr,
 		        "The %.*s. This command waits for that; a repeated one would need new "
@@ -508,7 +508,7 @@ static enum err add_spare(struct standalone *server, struct given_token *token)
 	 * server. `spare create` refuses a listed name, so the entry is removed first. If there is
 	 * none, the removal fails, which is ignored. */
 	if (server->record.is_restored && token->probe.has_domain && !*server->record.spare.text)
-		unregister_spare(server, token->mark, &(struct complaint){ "" });
+		(void)unregister_spare(server, token->mark, &(struct complaint){ "" });
 
 	fprintf(stderr, "Setting up the spare token %s.\n", uri_redact(token->options.token).text);
 	standalone_explain_votes(server);

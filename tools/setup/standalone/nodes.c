@@ -69,7 +69,8 @@ static bool is_broken(const struct standalone *server, const struct standalone_n
 {
 	struct subcommand status;
 	standalone_init_admin(server, &status, "craton status");
-	subcommand_query(&status, "members", &(struct complaint){ "" });
+	/* `result` stays NULL. */
+	(void)subcommand_query(&status, "members", &(struct complaint){ "" });
 
 	const char *failure = standalone_diagnose_node(server, node, status.result);
 	subcommand_release(&status);

@@ -375,11 +375,12 @@ static enum err replace_hsm(struct standalone *server, struct given_token *token
 	/* The others need the node's vote, even if its token has got no keys. */
 	err = needs_keys ? enrol_token(server, token, &sponsor) : ERR_OK;
 	if (err != ERR_OK && !node->is_lost)
-		setup_launch_node(&node->setup, &(pid_t){ 0 });
+		/* `err` is the error to report. */
+		(void)setup_launch_node(&node->setup, &(pid_t){ 0 });
 	if (err != ERR_OK)
 		return err;
 
-	file_unlink(setup_marker(&node->setup, "domain").text);
+	(void)file_unlink(setup_marker(&node->setup, "domain").text);
 	if (needs_keys)
 		fprintf(stderr,
 		        "The old token keeps the domain keys. Before it leaves your hands, see "

@@ -99,7 +99,7 @@ static enum err serve_before_votes(struct standalone *server)
 
 	if (standalone_start_follower(server) != ERR_OK)
 		fprintf(stderr, "cratond: warning: %s\n", server->complaint.text);
-	start_renewal(server);
+	(void)start_renewal(server);
 	return ERR_OK;
 }
 

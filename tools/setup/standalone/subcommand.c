@@ -297,7 +297,7 @@ static struct complaint read_last_message(const struct subcommand *command)
 	if (strncmp(last, "craton: ", 8) == 0 || strncmp(last, "cratond: ", 9) == 0)
 		last = strchr(last, ' ') + 1;
 
-	complain(&line, ERR_OK, "%s", last);
+	complaint_set(&line, "%s", last);
 	free(text);
 	return line;
 }

@@ -107,16 +107,17 @@ static size_t count_held_keys(const struct trial *trial, const char *node,
 		if (subcommand_has_text(json_object_get(key, "holders"), node))
 			count++;
 		else if (offers_label(trial, node, label))
-			complain(
-				problem, ERR_OK,
+			complaint_set(
+				problem,
 				"it has another key \"%s\" than the slot. Copy the slot's key into "
 				"it from another HSM, with the maker's tools",
 				label);
 		else if (!*problem->text)
-			complain(problem, ERR_OK,
-			         "it lacks the key \"%s\". Copy the key into it with the maker's "
-			         "tools, and name the key with --keys",
-			         label);
+			complaint_set(
+				problem,
+				"it lacks the key \"%s\". Copy the key into it with the maker's "
+				"tools, and name the key with --keys",
+				label);
 	}
 	return count;
 }
@@ -138,11 +139,12 @@ static struct complaint find_node_problem(const struct trial *trial,
 	struct complaint problem = { "" };
 
 	if (node->is_lost) {
-		complain(&problem, ERR_OK,
-		         "it has not joined the cluster again. Correct the cause above, and repeat "
-		         "this command. To give it up, run `craton member remove %s`, and move %s "
-		         "away",
-		         setup->name, setup->folder.text);
+		complaint_set(
+			&problem,
+			"it has not joined the cluster again. Correct the cause above, and repeat "
+			"this command. To give it up, run `craton member remove %s`, and move %s "
+			"away",
+			setup->name, setup->folder.text);
 		return problem;
 	}
 
@@ -150,12 +152,13 @@ static struct complaint find_node_problem(const struct trial *trial,
 	if (!failure)
 		return problem;
 
-	complain(&problem, ERR_OK,
-	         "%s; see %s. If its files are damaged or lost, `%s --replace %s` sets it up "
-	         "again%s",
-	         failure, name_log(server, setup).text, standalone_format_command(server).text,
-	         setup->name,
-	         needs_hsm ? ". After a change of the HSM's PIN, add its --token to that" : "");
+	complaint_set(&problem,
+	              "%s; see %s. If its files are damaged or lost, `%s --replace %s` sets it up "
+	              "again%s",
+	              failure, name_log(server, setup).text, standalone_format_command(server).text,
+	              setup->name,
+	              needs_hsm ? ". After a change of the HSM's PIN, add its --token to that"
+	                        : "");
 	return problem;
 }
 
@@ -172,12 +175,11 @@ static struct complaint find_problem(const struct trial *trial, const struct sta
 			subcommand_find_item(searched, "name", node->setup.name), "trouble");
 
 	if (!json_is_true(json_object_get(member, "reachable")))
-		complain(&problem, ERR_OK, "its node does not answer; see `craton status`");
+		complaint_set(&problem, "its node does not answer; see `craton status`");
 	else if (*trouble)
-		complain(&problem, ERR_OK, "%s", trouble);
+		complaint_set(&problem, "%s", trouble);
 	else if (strcmp(state, "serving") != 0)
-		complain(&problem, ERR_OK, "its node's state is \"%s\"; see `craton status`",
-		         state);
+		complaint_set(&problem, "its node's state is \"%s\"; see `craton status`", state);
 	return problem;
 }
 
@@ -268,12 +270,12 @@ static struct complaint judge_doctor(const struct standalone *server, const json
 	struct complaint problem = { "" };
 
 	if (*file && strcmp(file, standalone_file(server, STANDALONE_CLIENT_FILE).text) != 0)
-		complain(&problem, ERR_OK, "that user's programs read %s instead; remove that file",
-		         file);
+		complaint_set(&problem, "that user's programs read %s instead; remove that file",
+		              file);
 	else if (!json_is_true(json_object_get(result, "usable")))
-		complain(&problem, ERR_OK, "%s: %s. %s", subcommand_get_text(finding, "check"),
-		         subcommand_get_text(finding, "text"),
-		         subcommand_get_text(finding, "remedy"));
+		complaint_set(&problem, "%s: %s. %s", subcommand_get_text(finding, "check"),
+		              subcommand_get_text(finding, "text"),
+		              subcommand_get_text(finding, "remedy"));
 	return problem;
 }
 
@@ -423,7 +425,8 @@ static bool is_verified(const struct standalone *server)
 {
 	struct subcommand checkup;
 	standalone_init_admin(server, &checkup, "craton checkup");
-	subcommand_query(&checkup, "checks", &(struct complaint){ "" });
+	/* Without a result, the check is not ok. */
+	(void)subcommand_query(&checkup, "checks", &(struct complaint){ "" });
 
 	const json_t *check = subcommand_find_item(json_object_get(checkup.result, "checks"),
 	                                           "check", "verify");

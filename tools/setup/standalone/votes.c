@@ -59,7 +59,8 @@ void standalone_explain_votes(struct standalone *server)
 
 	server->has_explained_votes = true;
 	standalone_init_admin(server, &status, "craton status");
-	subcommand_query(&status, "members", &(struct complaint){ "" });
+	/* Without a result, nothing is explained. */
+	(void)subcommand_query(&status, "members", &(struct complaint){ "" });
 
 	const json_t *approvals = json_object_get(status.result, "approvals");
 	const json_t *approvers = json_object_get(approvals, "approvers");

@@ -154,9 +154,10 @@ static const Craton__SlotInfo *choose_slot(struct admin *client, const Craton__S
 	if (name || (name = find_configured_slot(&client->config, id))) {
 		slot = slot_named(list, name, complaint);
 		if (!slot && !has_admin_certificate(client))
-			complain(complaint, ERR_NOT_FOUND,
-			         "%s. A client sees only the slots whose access lists admit it",
-			         complaint->text);
+			complaint_set(
+				complaint,
+				"%s. A client sees only the slots whose access lists admit it",
+				complaint->text);
 		return slot;
 	}
 	if (list->n_list == 1)
@@ -167,15 +168,17 @@ static const Craton__SlotInfo *choose_slot(struct admin *client, const Craton__S
 	if (slot)
 		return slot;
 	if (list->n_list)
-		complain(complaint, ERR_CONFIG,
-		         "there are %zu slots, and %s names none; choose one with --slot (`craton "
-		         "slot list`)",
-		         list->n_list, client->config.file);
+		complaint_set(
+			complaint,
+			"there are %zu slots, and %s names none; choose one with --slot (`craton "
+			"slot list`)",
+			list->n_list, client->config.file);
 	else
-		complain(complaint, ERR_NOT_FOUND,
-		         "there is no slot that the settings in %s can see; an administrator runs "
-		         "`craton slot create` or `craton slot access`",
-		         client->config.file);
+		complaint_set(
+			complaint,
+			"there is no slot that the settings in %s can see; an administrator runs "
+			"`craton slot create` or `craton slot access`",
+			client->config.file);
 	return NULL;
 }
 

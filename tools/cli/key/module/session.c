@@ -36,7 +36,7 @@ static enum err open_slot(struct key_session *session, struct complaint *complai
 	enum err err = key_explain(rv, complaint, "the slot cannot be opened with %s",
 	                           config->file);
 	if (err != ERR_OK && host_name_check_members(config, &why) != ERR_OK)
-		complain(complaint, err, "%s. %s", complaint->text, why.text);
+		complaint_set(complaint, "%s. %s", complaint->text, why.text);
 	return err;
 }
 
@@ -94,7 +94,7 @@ static enum err log_in(struct key_session *session, const struct secret *pin,
 		login.accepted_pin = &session->pin;
 
 	if (!options->due)
-		token_log_in(&login, NULL);
+		(void)token_log_in(&login, NULL); /* the verdict is in login.rv */
 	else if (log_in_guarded(session, &login, complaint) != ERR_OK)
 		return ERR_REFUSED;
 

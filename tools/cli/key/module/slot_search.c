@@ -163,7 +163,7 @@ static struct retry_result attempt_search(void *data, size_t unused, struct comp
 	if (search->unasked_err == ERR_OK || (*search->id && !search->may_miss_slot))
 		return (struct retry_result){ ERR_OK, true };
 
-	complain(complaint, search->unasked_err, "%s", search->unasked.text);
+	complaint_set(complaint, "%s", search->unasked.text);
 	return (struct retry_result){ search->unasked_err,
 		                      !retry_is_transient(search->unasked_err) };
 }

@@ -82,7 +82,7 @@ enum err move_check_code(struct move *move, struct move_object *object,
 	if (is_lasting_failure(side, rv))
 		return other_token_explain_side(side, rv, what, move->complaint);
 
-	other_token_explain_side(side, rv, what, &reason);
+	(void)other_token_explain_side(side, rv, what, &reason); /* only the text is needed */
 	return move_leave_object(move, object, MOVE_FAILED, reason.text);
 }
 

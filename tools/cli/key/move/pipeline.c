@@ -82,7 +82,7 @@ static void copy_next_locked(struct move_thread *thread)
 
 	/* An object that was not stored has not used its ticket. */
 	move_thread_unlock(thread);
-	move_thread_await_turn(thread);
+	(void)move_thread_await_turn(thread); /* the turn is only passed on */
 	move_thread_pass_turn(thread);
 	move_thread_lock(thread);
 }

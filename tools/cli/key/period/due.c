@@ -128,10 +128,11 @@ static enum err perform_step(struct due_command *command, const struct key_versi
 
 		if (*command->unready_members.text) {
 			key->outcome = OUTCOME_WAITING;
-			complain(&key->reason, ERR_REFUSED,
-			         "not every member could use a new version. %s--require majority "
-			         "rotates without them",
-			         command->unready_members.text);
+			complaint_set(
+				&key->reason,
+				"not every member could use a new version. %s--require majority "
+				"rotates without them",
+				command->unready_members.text);
 			return ERR_OK;
 		}
 	}

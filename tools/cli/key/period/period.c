@@ -213,10 +213,10 @@ static const struct {
 void period_explain_obstacle(enum due_verdict obstacle, const char *name, struct complaint *out)
 {
 	if (obstacles[obstacle].verb)
-		complain(out, ERR_REFUSED, "%s `craton key %s %s`", obstacles[obstacle].text,
-		         obstacles[obstacle].verb, shell_word_quote(name).text);
+		complaint_set(out, "%s `craton key %s %s`", obstacles[obstacle].text,
+		              obstacles[obstacle].verb, shell_word_quote(name).text);
 	else
-		complain(out, ERR_REFUSED, "%s", obstacles[obstacle].text);
+		complaint_set(out, "%s", obstacles[obstacle].text);
 }
 
 void period_warn_of_obstacle(const char *name, const struct key_versions *versions)

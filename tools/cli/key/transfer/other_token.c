@@ -187,7 +187,7 @@ static enum err log_in(struct key_session *token, const struct other_side *side,
 		.user = CKU_USER,
 		.pin = token->pin,
 	};
-	token_log_in(&login, NULL);
+	(void)token_log_in(&login, NULL); /* the verdict is in login.rv */
 
 	struct path what = path_format("refuses the login%s", secret_name_origin(token->pin).text);
 	return other_token_explain_side(token, login.rv, what.text, complaint);

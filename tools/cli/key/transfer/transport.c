@@ -383,7 +383,8 @@ static void pack_exact(struct transport *transport, CK_OBJECT_HANDLE key, struct
 		return;
 
 	if (!pair->private_in_target)
-		create_pair(transport, pair, &(struct complaint){ "" });
+		/* Without a pair, the handle stays 0. */
+		(void)create_pair(transport, pair, &(struct complaint){ "" });
 	if (pair->public_in_source)
 		wrapping_wrap_key(transport->source, wrapping_make_oaep(transport->hash),
 		                  pair->public_in_source, key, &out->exact);

@@ -119,10 +119,11 @@ void wrap_advise_earlier(const char *path, struct complaint *complaint)
 	char earlier[PATH_MAX + sizeof EARLIER_SUFFIX];
 	snprintf(earlier, sizeof earlier, "%s" EARLIER_SUFFIX, path ? path : "FILE");
 	if (!path || access(earlier, F_OK) == 0)
-		complain(complaint, ERR_NOT_FOUND,
-		         "%s. After a restore, unwrap %s, which `craton key rewrap` keeps, and "
-		         "copy that wrapped file over this one",
-		         complaint->text, shell_word_quote(earlier).text);
+		complaint_set(
+			complaint,
+			"%s. After a restore, unwrap %s, which `craton key rewrap` keeps, and "
+			"copy that wrapped file over this one",
+			complaint->text, shell_word_quote(earlier).text);
 }
 
 /* ---- wrapping */

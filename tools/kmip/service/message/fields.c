@@ -401,8 +401,7 @@ static const struct permitted_field *find_payload_fields(enum operation_number o
 
 static bool refuse_field(struct ttlv field, const char *fault, struct complaint *refusal)
 {
-	complain(refusal, ERR_REFUSED, "the field with the tag 0x%06X %s", (unsigned)field.tag,
-	         fault);
+	complaint_set(refusal, "the field with the tag 0x%06X %s", (unsigned)field.tag, fault);
 
 	return false;
 }

@@ -79,7 +79,7 @@ static void write_failure(struct buf *reply, struct ttlv item, enum reason reaso
 static bool refuse_message(struct batch *batch, enum reason reason, const char *message)
 {
 	struct batch_item call = { .session = batch->session };
-	complain(&call.refusal, ERR_MALFORMED, "%s", message);
+	complaint_set(&call.refusal, "%s", message);
 	call.message = call.refusal.text;
 	if (call.session)
 		trail_record_result(&call, 0, reason);

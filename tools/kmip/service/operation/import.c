@@ -195,8 +195,7 @@ static enum reason require_attributes(struct batch_item *call, const struct kmip
 
 		char name[100];
 		escape_prefix(name, sizeof name, each.name.value.data, each.name.value.size);
-		complain(&call->refusal, ERR_REFUSED, EXISTS "differs in the attribute \"%s\"",
-		         name);
+		complaint_set(&call->refusal, EXISTS "differs in the attribute \"%s\"", name);
 
 		return call_fail(call, REASON_OBJECT_ALREADY_EXISTS, call->refusal.text);
 	}
@@ -241,8 +240,7 @@ static enum reason compare_objects(struct batch_item *call, const struct kmip_dr
 	if (found->head.state != draft->object->head.state) {
 		job->stored_state = found->head.state;
 		job->given_state = draft->object->head.state;
-		complain(&call->refusal, ERR_REFUSED, EXISTS "is %s",
-		         kmip_state_name(found->head.state));
+		complaint_set(&call->refusal, EXISTS "is %s", kmip_state_name(found->head.state));
 
 		return call_fail(call, REASON_OBJECT_ALREADY_EXISTS, call->refusal.text);
 	}
