@@ -1,7 +1,9 @@
 /* What PKCS#11 3.0 (and 3.1) add to 2.40, from the OASIS Standard's headers: p11-kit 0.24 declares none
- * of it and 0.25 a part, which the first half of this file is skipped for. Numbers are spelled as p11-kit
- * spells them, so that a later one may declare them too. Include wire/cryptoki.h instead of this. */
+ * of it and 0.25 a part, which the first half of this file is skipped for.
+ * Include common/cryptoki/cryptoki.h instead of this. */
 #pragma once
+/* A system header may define a macro again. The definitions here replace those of p11-kit. */
+#pragma GCC system_header
 
 #if CRYPTOKI_VERSION_MAJOR < 3
 /* Interfaces (3.0, section 3.1) */
@@ -89,6 +91,20 @@ typedef struct {
 #include "common/cryptoki/cryptoki3_functions.h"
 #endif
 
+/* These macros keep the structures below apart from those of p11-kit 0.26. */
+#define CK_CCM_MESSAGE_PARAMS CRATON_CCM_MESSAGE_PARAMS
+#define CK_CCM_PARAMS CRATON_CCM_PARAMS
+#define CK_DERIVED_KEY CRATON_DERIVED_KEY
+#define CK_ECDH_AES_KEY_WRAP_PARAMS CRATON_ECDH_AES_KEY_WRAP_PARAMS
+#define CK_EDDSA_PARAMS CRATON_EDDSA_PARAMS
+#define CK_HKDF_PARAMS CRATON_HKDF_PARAMS
+#define CK_PRF_DATA_PARAM CRATON_PRF_DATA_PARAM
+#define CK_RSA_AES_KEY_WRAP_PARAMS CRATON_RSA_AES_KEY_WRAP_PARAMS
+#define CK_SP800_108_COUNTER_FORMAT CRATON_SP800_108_COUNTER_FORMAT
+#define CK_SP800_108_DKM_LENGTH_FORMAT CRATON_SP800_108_DKM_LENGTH_FORMAT
+#define CK_SP800_108_FEEDBACK_KDF_PARAMS CRATON_SP800_108_FEEDBACK_KDF_PARAMS
+#define CK_SP800_108_KDF_PARAMS CRATON_SP800_108_KDF_PARAMS
+
 /* General return values and facts */
 #define CKR_TOKEN_RESOURCE_EXCEEDED (0x201UL)
 #define CKR_KEY_EXHAUSTED (0x203UL)
@@ -97,8 +113,7 @@ typedef struct {
 #define CKP_HKDF_TLS_TOKEN (6UL)
 #define CKA_UNIQUE_ID (4UL)
 #define CKF_EC_CURVENAME (1UL << 26)
-#undef CKR_PIN_TOO_WEAK /* p11-kit has another number */
-#define CKR_PIN_TOO_WEAK (0x1b8UL)
+#define CKR_PIN_TOO_WEAK (0x1b8UL) /* p11-kit has another number */
 
 /* Generators of IVs and nonces for messages (Current Mechanisms 3.0, 2.11.4) */
 #define CKG_NO_GENERATE (0UL)
@@ -200,7 +215,7 @@ typedef struct {
 	CK_BBOOL phFlag;
 	CK_ULONG ulContextDataLen;
 	CK_BYTE_PTR pContextData;
-} CK_EDDSA_PARAMS, *CK_EDDSA_PARAMS_PTR;
+} CK_EDDSA_PARAMS;
 
 /* AES: XTS, key wrapping, CCM */
 #define CKK_AES_XTS (0x35UL)
@@ -216,7 +231,7 @@ typedef struct {
 	CK_BYTE_PTR pAAD;
 	CK_ULONG ulAADLen;
 	CK_ULONG ulMACLen;
-} CK_CCM_PARAMS, *CK_CCM_PARAMS_PTR;
+} CK_CCM_PARAMS;
 
 typedef struct {
 	CK_ULONG ulDataLen; /* plaintext or ciphertext */
@@ -226,19 +241,19 @@ typedef struct {
 	CK_GENERATOR_FUNCTION nonceGenerator;
 	CK_BYTE_PTR pMAC;
 	CK_ULONG ulMACLen;
-} CK_CCM_MESSAGE_PARAMS, *CK_CCM_MESSAGE_PARAMS_PTR;
+} CK_CCM_MESSAGE_PARAMS;
 
 typedef struct {
 	CK_ULONG ulAESKeyBits;
 	CK_RSA_PKCS_OAEP_PARAMS_PTR pOAEPParams;
-} CK_RSA_AES_KEY_WRAP_PARAMS, *CK_RSA_AES_KEY_WRAP_PARAMS_PTR;
+} CK_RSA_AES_KEY_WRAP_PARAMS;
 
 typedef struct {
 	CK_ULONG ulAESKeyBits;
 	CK_ULONG kdf;
 	CK_ULONG ulSharedDataLen;
 	CK_BYTE_PTR pSharedData;
-} CK_ECDH_AES_KEY_WRAP_PARAMS, *CK_ECDH_AES_KEY_WRAP_PARAMS_PTR;
+} CK_ECDH_AES_KEY_WRAP_PARAMS;
 
 /* ChaCha20 and Salsa20 with Poly1305 */
 #define CKM_SALSA20 (0x4020UL)
@@ -265,7 +280,7 @@ typedef struct {
 	CK_OBJECT_HANDLE hSaltKey;
 	CK_BYTE_PTR pInfo;
 	CK_ULONG ulInfoLen;
-} CK_HKDF_PARAMS, *CK_HKDF_PARAMS_PTR;
+} CK_HKDF_PARAMS;
 
 /* Key derivation after SP 800-108 (Current Mechanisms 3.0, 2.42) */
 #define CKM_SP800_108_COUNTER_KDF (0x3acUL)
@@ -287,42 +302,42 @@ typedef struct {
 	CK_PRF_DATA_TYPE type;
 	CK_VOID_PTR pValue;
 	CK_ULONG ulValueLen;
-} CK_PRF_DATA_PARAM, *CK_PRF_DATA_PARAM_PTR;
+} CK_PRF_DATA_PARAM;
 
 typedef struct {
 	CK_BBOOL bLittleEndian;
 	CK_ULONG ulWidthInBits;
-} CK_SP800_108_COUNTER_FORMAT, *CK_SP800_108_COUNTER_FORMAT_PTR;
+} CK_SP800_108_COUNTER_FORMAT;
 
 typedef struct {
 	CK_SP800_108_DKM_LENGTH_METHOD dkmLengthMethod;
 	CK_BBOOL bLittleEndian;
 	CK_ULONG ulWidthInBits;
-} CK_SP800_108_DKM_LENGTH_FORMAT, *CK_SP800_108_DKM_LENGTH_FORMAT_PTR;
+} CK_SP800_108_DKM_LENGTH_FORMAT;
 
 typedef struct {
 	CK_ATTRIBUTE_PTR pTemplate;
 	CK_ULONG ulAttributeCount;
 	CK_OBJECT_HANDLE_PTR phKey;
-} CK_DERIVED_KEY, *CK_DERIVED_KEY_PTR;
+} CK_DERIVED_KEY;
 
 typedef struct {
 	CK_SP800_108_PRF_TYPE prfType;
 	CK_ULONG ulNumberOfDataParams;
-	CK_PRF_DATA_PARAM_PTR pDataParams;
+	CK_PRF_DATA_PARAM *pDataParams;
 	CK_ULONG ulAdditionalDerivedKeys;
-	CK_DERIVED_KEY_PTR pAdditionalDerivedKeys;
-} CK_SP800_108_KDF_PARAMS, *CK_SP800_108_KDF_PARAMS_PTR;
+	CK_DERIVED_KEY *pAdditionalDerivedKeys;
+} CK_SP800_108_KDF_PARAMS;
 
 typedef struct {
 	CK_SP800_108_PRF_TYPE prfType;
 	CK_ULONG ulNumberOfDataParams;
-	CK_PRF_DATA_PARAM_PTR pDataParams;
+	CK_PRF_DATA_PARAM *pDataParams;
 	CK_ULONG ulIVLen;
 	CK_BYTE_PTR pIV;
 	CK_ULONG ulAdditionalDerivedKeys;
-	CK_DERIVED_KEY_PTR pAdditionalDerivedKeys;
-} CK_SP800_108_FEEDBACK_KDF_PARAMS, *CK_SP800_108_FEEDBACK_KDF_PARAMS_PTR;
+	CK_DERIVED_KEY *pAdditionalDerivedKeys;
+} CK_SP800_108_FEEDBACK_KDF_PARAMS;
 
 /* Stateful hash-based signatures (3.1) */
 #define CKK_HSS (0x46UL)

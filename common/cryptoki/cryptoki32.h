@@ -2,6 +2,14 @@
  * OASIS Standard. They are declared here because the header of p11-kit 0.25 has none of them. Do
  * not include this file directly, but include common/cryptoki/cryptoki.h. */
 #pragma once
+/* A system header may define a macro again. The definitions here replace those of p11-kit. */
+#pragma GCC system_header
+
+/* These macros keep the types below apart from those of p11-kit 0.26. */
+#define CK_FUNCTION_LIST_3_2 CRATON_FUNCTION_LIST_3_2
+#define CK_HASH_SIGN_ADDITIONAL_CONTEXT CRATON_HASH_SIGN_ADDITIONAL_CONTEXT
+#define CK_SIGN_ADDITIONAL_CONTEXT CRATON_SIGN_ADDITIONAL_CONTEXT
+#define CK_C_DecapsulateKey CRATON_C_DecapsulateKey
 
 #define CKR_PENDING (0x204UL)
 #define CKR_SESSION_ASYNC_NOT_SUPPORTED (0x205UL)
@@ -10,17 +18,11 @@
 #define CKR_TOKEN_NOT_INITIALIZED (0x208UL)
 #define CKR_PARAMETER_SET_NOT_SUPPORTED (0x209UL)
 
-/* The flags and the result structure for asynchronous calls. */
+/* The flags for asynchronous calls, and their result, whose fields no code uses. */
 #define CKF_ASYNC_SESSION (0x8UL)
 #define CKF_ASYNC_SESSION_SUPPORTED (0x4000000UL)
 
-typedef struct {
-	CK_ULONG ulVersion;
-	CK_BYTE_PTR pValue;
-	CK_ULONG ulValue;
-	CK_OBJECT_HANDLE hObject;
-	CK_OBJECT_HANDLE hAdditionalObject;
-} CK_ASYNC_DATA, *CK_ASYNC_DATA_PTR;
+typedef struct ck_async_data CK_ASYNC_DATA, *CK_ASYNC_DATA_PTR;
 
 /* The object class and attributes that describe a token's validation, such as FIPS 140. */
 typedef CK_ULONG CK_SESSION_VALIDATION_FLAGS_TYPE;
@@ -133,9 +135,10 @@ typedef struct {
 CRATON_DECLARE(C_EncapsulateKey, CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
                CK_OBJECT_HANDLE public_key, CK_ATTRIBUTE_PTR attributes, CK_ULONG attribute_count,
                CK_BYTE_PTR ciphertext, CK_ULONG_PTR ciphertext_size, CK_OBJECT_HANDLE_PTR key);
-CRATON_DECLARE(C_DecapsulateKey, CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
-               CK_OBJECT_HANDLE private_key, CK_ATTRIBUTE_PTR attributes, CK_ULONG attribute_count,
-               CK_BYTE_PTR ciphertext, CK_ULONG ciphertext_size, CK_OBJECT_HANDLE_PTR key);
+typedef CK_RV (*CK_C_DecapsulateKey)(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
+                                     CK_OBJECT_HANDLE private_key, CK_ATTRIBUTE_PTR attributes,
+                                     CK_ULONG attribute_count, CK_BYTE_PTR ciphertext,
+                                     CK_ULONG ciphertext_size, CK_OBJECT_HANDLE_PTR key);
 CRATON_DECLARE(C_VerifySignatureInit, CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,
                CK_OBJECT_HANDLE key, CK_BYTE_PTR signature, CK_ULONG signature_size);
 CRATON_DECLARE(C_VerifySignature, CK_SESSION_HANDLE session, CK_BYTE_PTR data, CK_ULONG data_size);
@@ -270,5 +273,5 @@ typedef struct {
 	CRATON_MEMBER(C_WrapKeyAuthenticated)
 	CRATON_MEMBER(C_UnwrapKeyAuthenticated)
 	/* clang-format on */
-} CK_FUNCTION_LIST_3_2, *CK_FUNCTION_LIST_3_2_PTR;
+} CK_FUNCTION_LIST_3_2;
 #undef CRATON_MEMBER
