@@ -64,7 +64,7 @@ endif
 systemd = dependency('libsystemd')
 microhttpd = dependency('libmicrohttpd', version: '>= 0.9.75')
 threads = dependency('threads')
-protoc_c = find_program('protoc-c')
+protoc_c = [find_program('protoc'), '--plugin=' + find_program('protoc-gen-c').full_path()]
 softhsm = run_command('sh', '-c',
   'for f in /usr/lib/softhsm/libsofthsm2.so /usr/lib/*/softhsm/libsofthsm2.so; do test -e "$f" && echo "$f" && exit 0; done; echo /usr/lib/softhsm/libsofthsm2.so',
   check: true).stdout().strip()
