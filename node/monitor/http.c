@@ -27,11 +27,13 @@ struct http {
 	struct MHD_Daemon *daemon;
 	struct eviction_candidate open[CONNECTIONS_MAX]; /* the newest first */
 	size_t open_count;
+	char policy[PAGE_POLICY_SIZE]; /* the Content-Security-Policy of each response */
 };
 
 struct http_exchange {
 	const struct sampler *sampler;
 	struct MHD_Connection *connection;
+	const char *policy;
 	FILE *body;
 	const char *type;
 };
@@ -185,7 +187,7 @@ static unsigned serve_page_data(struct http_exchange *exchange)
 static unsigned serve_page(struct http_exchange *exchange)
 {
 	exchange->type = "text/html; charset=utf-8";
-	fputs(page_html, exchange->body);
+	page_write_html(exchange->body);
 	return MHD_HTTP_OK;
 }
 
@@ -232,7 +234,7 @@ static enum MHD_Result send_response(const struct http_exchange *exchange, unsig
 	          MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store") &&
 	          MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD, OPTIONS") &&
 	          MHD_add_response_header(response, "X-Content-Type-Options", "nosniff") &&
-	          MHD_add_response_header(response, "Content-Security-Policy", page_policy) &&
+	          MHD_add_response_header(response, "Content-Security-Policy", exchange->policy) &&
 	          MHD_queue_response(exchange->connection, status, response);
 	MHD_destroy_response(response);
 	return ok ? MHD_YES : MHD_NO;
@@ -258,6 +260,7 @@ static enum MHD_Result handle_request(void *context, struct MHD_Connection *conn
 
 	struct http_exchange exchange = { .sampler = http->sampler,
 		                          .connection = connection,
+		                          .policy = http->policy,
 		                          .body = open_memstream(&body, &size) };
 	if (!exchange.body)
 		return MHD_NO;
@@ -327,6 +330,11 @@ struct http *http_create(const struct sampler *sampler)
 	if (!http)
 		return NULL;
 	http->sampler = sampler;
+
+	if (!page_format_policy(http->policy)) {
+		free(http);
+		return NULL;
+	}
 
 	http->daemon = MHD_start_daemon(
 		MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, handle_request, http,

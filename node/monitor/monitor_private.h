@@ -98,9 +98,16 @@ void metrics_write(FILE *out, struct node *node, const struct overview *overview
 /* Writes the JSON that the status page displays. Returns false if the directory cannot be read. */
 bool page_write_data(FILE *out, const struct sampler *sampler, const struct overview *overview);
 
-/* The HTML of the status page, and the Content-Security-Policy that allows only the page's own
- * style and script. page/embed generates both from the files in page/. */
-extern const char page_html[], page_policy[];
+/* ---- page.c */
+
+constexpr size_t PAGE_POLICY_SIZE = 256;
+
+/* Writes the status page, which consists of the files in page/. */
+void page_write_html(FILE *out);
+
+/* Formats the Content-Security-Policy that allows only the page's own style and script. Returns
+ * false if OpenSSL cannot hash them. */
+[[nodiscard]] bool page_format_policy(char policy[PAGE_POLICY_SIZE]);
 
 /* ---- http.c */
 
