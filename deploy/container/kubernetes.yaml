@@ -2,7 +2,6 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  # Not `craton`: the pods of release 0.3.0 need that one, with their paths, until they are replaced.
   name: craton-settings
 data:
   # craton-prepare-pod replaces @NAME@ and @NAMESPACE@ when a pod is created.

@@ -105,18 +105,6 @@ def read_sections(name):
     return found
 
 
-def adapt_released_step(step):
-    """The pages of releases up to 0.4.0 assume logins as root and as the application's user, and leave questions out."""
-    step.announcements = None
-    step.command = step.command.replace(" root@", " ").replace("~/db.tar", "db.tar")
-    if step.command.startswith("scp -r ~/craton-authority"):
-        step.command = read_sections("install.md")["The administrator's machine"][0].command + " && " + step.command
-        step.is_root = False
-    elif step.hosts == ["app"] and not step.is_root:
-        step.command = "sudo -u web " + step.command
-    return step
-
-
 def find_debian_packages(name):
     """The packages that the page installs from Debian's mirror."""
     commands = "\n".join(step.command for steps in read_sections(name).values() for step in steps)

@@ -8,7 +8,7 @@ import subprocess
 from checks import Untrue, check_contains, until
 from events import apply_event
 from machines import ENVIRONMENT, HOME
-from page import CODE, FINGERPRINT, Step, adapt_released_step, find_difference, read_sections
+from page import CODE, FINGERPRINT, Step, find_difference, read_sections
 from questions import is_announced
 from terminal import Terminal
 
@@ -152,13 +152,10 @@ class Reader:
         while self.terminals:
             self.finish_command(next(iter(self.terminals)))
 
-    def follow_section(self, page, heading, is_before_0_5_0=False):
+    def follow_section(self, page, heading):
         """`page` is a name in today's manual, or the full path of a released page."""
         print(f"\n## {page}: {heading}", flush=True)
-        steps = read_sections(page)[heading]
-        if is_before_0_5_0:
-            steps = map(adapt_released_step, steps)
-        self.run_steps(steps)
+        self.run_steps(read_sections(page)[heading])
 
     def install_cluster(self):
         """Nodes a, b and c, the slot `payments`, and the hosts `admin` and `app`. The tests make keys on `app`, without end, so it gets all rights and no quota."""
