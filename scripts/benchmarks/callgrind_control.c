@@ -105,12 +105,6 @@ EXPORTED int execve(const char *path, char *const arguments[], char *const envir
 	return execvpe(is_own ? program : path, arguments, environment);
 }
 
-/* The releases up to 0.4.0 call this function. */
-EXPORTED int execv(const char *path, char *const arguments[])
-{
-	return execve(path, arguments, environ);
-}
-
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
 
 /* ---- commands */
