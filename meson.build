@@ -20,15 +20,19 @@ add_project_arguments('-Wconversion', '-Wshadow', '-Wstrict-prototypes', '-Wmiss
 # Without this option, gcc clears only a union's first member for `{ 0 }`, and the other members keep old bytes of the stack.
 if cc.get_id() == 'gcc'
   add_project_arguments('-fzero-init-padding-bits=all', language: 'c')
+else
+  add_project_arguments('-fdebug-default-version=4', language: 'c') # Debian 12's valgrind cannot read clang's DWARF 5
 endif
 
-# Hardening, in every build type. A distribution's own flags may define another level of _FORTIFY_SOURCE.
+# Hardening, in every build type. A builder's own level of _FORTIFY_SOURCE stays: meson would pass it last, and the redefinition would be an error.
+if not ' '.join(get_option('c_args')).contains('_FORTIFY_SOURCE')
+  add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=3', language: 'c')
+endif
 control_flow_protection = { 'x86_64': ['-fcf-protection=full'], 'aarch64': ['-mbranch-protection=standard'] }.get(host_machine.cpu_family(), [])
-add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=3', '-fstack-protector-strong', '-fstack-clash-protection', '-fstrict-flex-arrays=3',
-  control_flow_protection, language: 'c')
-add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'c')
-# The packages of debug symbols need a build id, and not every compiler adds one by itself.
-add_project_link_arguments('-Wl,--build-id', language: 'c')
+add_project_arguments('-fstack-protector-strong', '-fstack-clash-protection', '-fstrict-flex-arrays=3', control_flow_protection, language: 'c')
+# The packages of debug symbols need a build id, and not every compiler adds one by itself. packaging/portable links without meson, and passes these too.
+common_link_args = ['-Wl,-z,relro,-z,now', '-Wl,--build-id']
+add_project_link_arguments(common_link_args, language: 'c')
 add_project_arguments('-DCRATON_VERSION="@0@"'.format(meson.project_version()), language: 'c')
 version_numbers = ['-DCRATON_MAJOR=' + meson.project_version().split('.')[0], '-DCRATON_MINOR=' + meson.project_version().split('.')[1]]
 

@@ -2,7 +2,7 @@
 # Sets up a build for this machine's architecture or for arm64; sourced. `select_architecture ARCH` installs what is missing, and exports:
 #
 #   CRATON_ARCH, CRATON_MACHINE   Debian's and the kernel's name of the architecture
-#   CROSS_COMPILE                 the prefix of gcc, the binutils, pkg-config, ldd and dpkg-query
+#   CROSS_COMPILE                 the prefix of clang, the binutils, pkg-config, ldd and dpkg-query
 #   CRATON_SYSROOT                the folder with the target's libraries and headers
 #   CRATON_CROSS_FILE             the file for `meson setup --cross-file`
 #   CRATON_EMULATOR               the command that runs a program of the target
@@ -10,11 +10,9 @@
 # The last four are empty in a native build.
 
 write_cross_file() {
-	# Meson 1.3 renamed pkgconfig to pkg-config.
 	cat >"$CRATON_CROSS_FILE.$$" <<-END
 		[binaries]
-		c = '${CROSS_COMPILE}gcc'
-		pkgconfig = '${CROSS_COMPILE}pkg-config'
+		c = '${CROSS_COMPILE}clang'
 		pkg-config = '${CROSS_COMPILE}pkg-config'
 		ar = '${CROSS_COMPILE}ar'
 		strip = '${CROSS_COMPILE}strip'
@@ -49,12 +47,12 @@ prepare_arm64() {
 	CRATON_EMULATOR=$folder/bin/${CROSS_COMPILE}run
 
 	mkdir -p "$folder/bin"
-	for tool in gcc pkg-config ldd dpkg-query run; do ln -sfr "$scripts/cross-tool" "$folder/bin/$CROSS_COMPILE$tool"; done
+	for tool in clang pkg-config ldd dpkg-query run; do ln -sfr "$scripts/cross-tool" "$folder/bin/$CROSS_COMPILE$tool"; done
 	PATH=$folder/bin:$PATH
 	write_cross_file
 
 	# debhelper reads these variables.
-	eval "$(CC=${CROSS_COMPILE}gcc dpkg-architecture --host-arch arm64 --force --print-set)"
+	eval "$(CC=${CROSS_COMPILE}clang dpkg-architecture --host-arch arm64 --force --print-set)"
 	export DH_MESON_CROSS_FILE=$CRATON_CROSS_FILE
 }
 

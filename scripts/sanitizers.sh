@@ -35,7 +35,7 @@ prepare_sanitizers() {
 # run_asan SUITE-OPTIONS...: needs build-clang/.
 run_asan() {
 	# SoftHSM throws exceptions, so AddressSanitizer must find the C++ library at its start.
-	LD_PRELOAD="$(gcc -print-file-name=libstdc++.so.6) $prime_pool" \
+	LD_PRELOAD="$("$(./scripts/compiler --clang)" -print-file-name=libstdc++.so.6) $prime_pool" \
 		run_tests address build-clang --timeout-multiplier "$PATIENCE_FACTOR" "$@" --no-suite no-asan
 	check_reports "no report of AddressSanitizer or UndefinedBehaviorSanitizer"
 }

@@ -67,7 +67,7 @@ with_huge_pages() { GLIBC_TUNABLES=glibc.malloc.hugetlb=1 "$@"; }
 
 # configure_clang FOLDER MESON-OPTIONS...: without optimisation, for these tests spend most of their time in libraries.
 configure_clang() {
-	[[ -f $1/build.ninja ]] || CC=clang CC_LD=lld meson setup "$1" -Doptimization=0 -Db_lundef=false "${@:2}" 2>&1 | tail -n 20
+	CC=$(./scripts/compiler --clang) CC_LD=lld ./scripts/configure "$1" -Doptimization=0 -Db_lundef=false "${@:2}" 2>&1 | tail -n 20
 }
 
 # build_asan FOLDER [COMPILER-OPTION]: with AddressSanitizer and UndefinedBehaviorSanitizer.

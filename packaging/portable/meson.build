@@ -2,7 +2,7 @@
 portable_lib = static_library('portable', 'glibc.c', 'openssl.c', include_directories: top, dependencies: crypto, pic: true, build_by_default: false)
 musl_lib = static_library('musl', 'musl.c', include_directories: top, pic: true, build_by_default: false)
 
-portable_arguments = [pkcs11_link_args, '-Wl,--wrap=pthread_cond_init',
+portable_arguments = [common_link_args, pkcs11_link_args, '-Wl,--wrap=pthread_cond_init',
   '-Wl,--whole-archive', pkcs11_lib, portable_lib, '-Wl,--no-whole-archive',
   pkcs11_operation_lib, pkcs11_session_lib, ha_lib, wire_lib, cryptoki_lib, messages_lib, craton_pb_lib, base_lib]
 portable_environment = {'CC': ' '.join(cc.cmd_array())}

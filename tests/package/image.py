@@ -122,10 +122,13 @@ def copy_mirror(root, wanted):
 
 
 def bootstrap_debian(root, release, include):
-    """From the mirror that this machine uses, without backports."""
-    targets = read_output("apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages", "Label: Debian")
+    """From the mirrors that this machine uses, without backports. Debian 12 has clang 22 among its security updates."""
+    def find_mirror(label):
+        return read_output("apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages", "Label: " + label).split()[0]
+
+    sources = [f"deb {find_mirror('Debian')} {release} main", f"deb {find_mirror('Debian-Security')} {release}-security main"]
     read_output("unshare", "--mount", "mmdebstrap", "--quiet", "--mode=root", "--variant=apt", "--dpkgopt=force-unsafe-io",
-                "--include=" + ",".join(include), release, root, f"deb {targets.split()[0]} {release} main")
+                "--include=" + ",".join(include), release, root, *sources)
 
 
 def bootstrap_image(root, release, wanted):

@@ -63,6 +63,11 @@ class WithoutApt(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn("names: ninja-build opensc\n", done.stderr)
 
+    def test_clang_and_meson_are_named_where_no_recent_ones_exist(self):
+        done = install_without_apt("cc", "clang", "meson")
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stderr, "names: clang-22 meson")
+
 
 if __name__ == "__main__":
     unittest.main()
