@@ -234,11 +234,8 @@ uint64_t access_compute_mark(const struct identity *identity, const char *name)
 	return login_compute_mark(strchr(name, ':') ? name : "user:");
 }
 
-void access_add_own_users(Craton__Event *event, uint32_t level, struct own_users *users)
+void access_add_own_users(Craton__Event *event, struct own_users *users)
 {
-	if (level < ACCESS_LOSS_LEVEL)
-		return;
-
 	/* If the names of root and the daemon's user cannot be looked up, the event is sent without
 	 * them. That is safe: access_change_lifts_limit then treats every local user as if it might
 	 * be one of the two. */
@@ -247,5 +244,4 @@ void access_add_own_users(Craton__Event *event, uint32_t level, struct own_users
 
 	event->own_users = users->names;
 	event->n_own_users = OWN_USERS_MAX;
-	event->level = ACCESS_LOSS_LEVEL;
 }

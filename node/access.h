@@ -49,5 +49,5 @@ bool access_name_own_users(struct own_users *out);
 /* Returns the mark for the logins of `identity` (store/slot/ended_logins.h). `name` is from access_name. */
 uint64_t access_compute_mark(const struct identity *identity, const char *name);
 
-/* Sets Event.own_users, if the cluster's `level` allows that. The event borrows them from `users`. */
-void access_add_own_users(Craton__Event *event, uint32_t level, struct own_users *users);
+/* Sets Event.own_users. The event borrows them from `users`. */
+void access_add_own_users(Craton__Event *event, struct own_users *users);

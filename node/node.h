@@ -54,9 +54,8 @@ struct node {
 	struct state_folder *folder;
 	struct last_run *last_run;
 
-	/* The cluster secret, the user PIN of the node's token, and the key for the login tickets
-	 * (a client's proofs of its login) of release 0.1.0 (node/request/ticket_keys.h). */
-	struct secret *cluster_secret, *token_pin, *ticket_key;
+	/* The cluster secret, and the user PIN of the node's token. */
+	struct secret *cluster_secret, *token_pin;
 
 	struct tls *tls;
 	struct tls_watch *tls_watch;
@@ -181,6 +180,11 @@ struct node {
 	 * tested, and NODE_SERVING while it is healthy. Other values say what is wrong with it. */
 	_Atomic int token_state;
 
+	/* True while the directory's level is below LEVEL_FLOOR (store/level.h). The node then
+	 * takes part in consensus, but it serves no client, and its background threads propose
+	 * nothing that needs that level. */
+	_Atomic bool is_below_floor;
+
 	/* The rate limit for log lines about an unavailable token. `state_lock` guards it. */
 	struct reminder token_trouble;
 
@@ -227,8 +231,14 @@ bool node_leads(struct node *node);
 
 /* Returns the state that the node shows to clients and peers. That is NODE_STOPPING once the node
  * stops. Before that, it is the token's state if the token does not serve, and otherwise
- * NODE_STARTING or NODE_SERVING. */
+ * NODE_STARTING or NODE_SERVING. A node below the floor is still starting. */
 enum node_state node_state(const struct node *node);
+
+/* Sets node->is_below_floor from the directory. Logs a line if the result of node_state changes. */
+void node_note_level(struct node *node);
+
+/* Returns a sentence that says why a node below the floor does not serve, and what to do. */
+const char *node_explain_floor(struct node *node);
 
 /* Moves the process to its next stage. The stages are NODE_STARTING, NODE_SERVING and
  * NODE_STOPPING, in this order, and a stopping node ignores the call. Logs a line if the result of

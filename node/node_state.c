@@ -20,6 +20,8 @@ enum node_state node_state(const struct node *node)
 {
 	enum node_state life = (enum node_state)atomic_load(&node->life),
 			token = node_token_state(node);
+	if (life == NODE_SERVING && node->is_below_floor)
+		life = NODE_STARTING;
 	return life == NODE_STOPPING || token == NODE_SERVING ? life : token;
 }
 
@@ -52,6 +54,31 @@ void node_set_state(struct node *node, enum node_state state)
 	pthread_mutex_unlock(&node->state_lock);
 
 	say_state(before, now, "");
+}
+
+void node_note_level(struct node *node)
+{
+	pthread_mutex_lock(&node->state_lock);
+	enum node_state before = node_state(node);
+	node->is_below_floor = directory_level(node->directory) < LEVEL_FLOOR;
+	enum node_state now = node_state(node);
+	pthread_mutex_unlock(&node->state_lock);
+
+	say_state(before, now, "");
+}
+
+const char *node_explain_floor(struct node *node)
+{
+	uint32_t founded;
+	struct id cluster;
+	bool is_old = directory_cluster_id(node->directory, &cluster) &&
+	              directory_read_founding_level(node->directory, &founded) == ERR_OK &&
+	              founded < LEVEL_FLOOR;
+	if (!is_old)
+		return "waits for a majority of the cluster's nodes; start them";
+	return "has the data of a release before " RELEASE_FLOOR
+	       ", and waits for a majority of upgraded "
+	       "nodes; upgrade all nodes to " CRATON_VERSION ", and start them";
 }
 
 void node_set_token(struct node *node, enum node_state state, const char *why)

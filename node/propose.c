@@ -16,11 +16,9 @@ enum err node_propose(struct node *node, const struct id *request, const Craton_
 	Craton__Event complete = *event;
 	Craton__DiskSpace disk = CRATON__DISK_SPACE__INIT;
 
-	if (directory_level(node->directory) >= AUDIT_LEVEL) {
-		disk.limit = space_get_recent_limit(node);
-		disk.used = directory_used(node->directory);
-		complete.disk = &disk;
-	}
+	disk.limit = space_get_recent_limit(node);
+	disk.used = directory_used(node->directory);
+	complete.disk = &disk;
 
 	if (!wire_pack(&complete.base, &packed))
 		return ERR_NO_MEMORY;
@@ -43,12 +41,6 @@ void setting_event_init(struct setting_event *out, const char *name, const void 
 }
 
 /* ---- The members' records */
-
-uint32_t node_get_setting_level(struct node *node, const char *name)
-{
-	uint32_t level = setting_type_find(name)->level;
-	return directory_level(node->directory) >= level ? level : 0;
-}
 
 /* Returns true if the directory's setting `name` has this value. A setting that was never set
  * counts as empty. */
@@ -81,7 +73,6 @@ enum err node_publish_record(struct node *node, const char *type_name, uint64_t 
 		return err;
 
 	setting_event_init(&setting, name.text, value->data, value->size);
-	setting.event.level = node_get_setting_level(node, name.text);
 	return node_propose(node, NULL, &setting.event, deadline_in(PUBLISH_MS));
 }
 

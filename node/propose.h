@@ -43,9 +43,3 @@ enum err node_publish_record(struct node *node, const char *type_name, uint64_t 
  * has removed. Stops at the first error. Sets *has_changed as node_publish_record does. */
 enum err node_clear_records(struct node *node, const char *type_name, const uint64_t *members,
                             size_t count, bool *has_changed);
-
-/* Returns the Event.level for a change of the setting `name`, which is the format level that a node
- * must know to apply the change. Returns 0 while the cluster has not reached the level of that
- * setting's type. Only a cluster that has never run an older release writes the setting that
- * early. */
-uint32_t node_get_setting_level(struct node *node, const char *name);

@@ -1,24 +1,8 @@
 #include "node/witness.h"
 #include "common/base/log/log.h"
-#include "store/level.h"
 #include "store/cluster/members.h"
-#include "store/slot/old_tickets.h"
 
 #define LOOK_MS 100
-
-enum err witness_check_cluster(struct node *node, struct complaint *complaint)
-{
-	if (directory_level(node->directory) < WITNESS_LEVEL)
-		return complain(complaint, ERR_REFUSED,
-		                "a witness needs the version gate open: upgrade every node, then "
-		                "run `craton cluster upgrade`");
-	if (directory_has_old_tickets(node->directory))
-		return complain(complaint, ERR_REFUSED,
-		                "this cluster still accepts the logins of release 0.1.0, which a "
-		                "witness could forge; run "
-		                "`craton cluster end-old-logins` first");
-	return ERR_OK;
-}
 
 enum err witness_check_settings(struct node *node, struct complaint *complaint)
 {

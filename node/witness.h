@@ -5,12 +5,6 @@
 #pragma once
 #include "node/node.h"
 
-/* Checks that this cluster may admit a witness, and so give it the cluster secret. Returns
- * ERR_REFUSED while the cluster's format level is below WITNESS_LEVEL. Also returns ERR_REFUSED
- * while the cluster accepts the logins of release 0.1.0, which can be forged with that secret
- * (store/slot/old_tickets.h). */
-enum err witness_check_cluster(struct node *node, struct complaint *complaint);
-
 /* Returns ERR_CONFIG if [node] witness disagrees with this node's record in the directory. */
 enum err witness_check_settings(struct node *node, struct complaint *complaint);
 

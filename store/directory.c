@@ -93,7 +93,7 @@ enum err directory_open(const char *folder, const struct secret *key, bool fresh
 		return ERR_NO_MEMORY;
 	row_key_derive(&directory->key, key);
 	slot_cache_init(&directory->slot_cache);
-	directory->size_limits = SIZE_LIMITS;
+	directory->size_max = DIRECTORY_SIZE_MAX;
 	directory->path = file_path(folder, DIRECTORY_FILE);
 	directory->period_scan = period_scan_create();
 	directory->guard = page_guard_create();

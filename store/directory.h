@@ -137,8 +137,6 @@ void directory_find_release(Craton__FindReply *reply);
  * also of a private key, though it has no such attribute). A resident key gets an empty list of holders. NULL without memory. */
 void object_brief(const Craton__Object *object, Craton__ObjectBrief **out);
 enum err directory_slot(struct directory *directory, uint32_t slot, struct slot_record *out);
-/* Has a slot other than `except` an equal label? */
-enum err directory_find_label(struct directory *directory, uint32_t except, const char *label, bool *is_taken);
 /* ERR_NOT_FOUND. `out` is the caller's: slot_access_finish. */
 enum err directory_slot_access(struct directory *directory, uint32_t slot, struct slot_access *out);
 /* Wrong PINs, by client, since the gate is open. */

@@ -1,5 +1,6 @@
 #include "store/level.h"
 #include "common/base/log/log.h"
+#include "common/base/path.h"
 #include "store/cluster/backup_mark.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
@@ -32,6 +33,28 @@ enum err level_read(struct database *database, uint32_t *level)
 
 	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err level_read_folder(const char *folder, uint32_t *level)
+{
+	struct database database = { .db = NULL };
+	struct path path = path_join(folder, DIRECTORY_FILE);
+	if (!path_exists(path))
+		return ERR_NOT_FOUND;
+
+	enum err err = database_open(&database, path.text, DATABASE_READ,
+	                             &(struct complaint){ "" });
+	if (err == ERR_OK) {
+		sqlite3_stmt *statement = DATABASE_BIND(&database, SETTING_READ,
+		                                        SQL_TEXT(SETTING_CLUSTER));
+		err = database_step(&database, statement);
+		sqlite3_reset(statement);
+	}
+	if (err == ERR_OK)
+		err = level_read(&database, level);
+
+	database_close(&database);
+	return err;
 }
 
 enum err directory_take_level(struct directory *directory)

@@ -45,5 +45,9 @@ bool level_parse(const struct bytes *text, uint32_t *level);
  * LEVEL_FIRST if the setting does not exist. Returns ERR_DAMAGED if its value is invalid. */
 enum err level_read(struct database *database, uint32_t *level);
 
+/* Reads the level of the directory in a node's state `folder`, whether the node runs or not.
+ * Returns ERR_NOT_FOUND if the folder has no directory, or one of no cluster yet. */
+enum err level_read_folder(const char *folder, uint32_t *level);
+
 /* Reads the level of the program that founded the cluster. */
 enum err directory_read_founding_level(struct directory *directory, uint32_t *level);

@@ -150,8 +150,8 @@ struct directory {
 	/* The state of copying SQLite's write-ahead log into the database file. */
 	struct checkpoint *checkpoint;
 
-	/* The sizes up to which the directory may grow (store/size.h). */
-	struct size_limits size_limits;
+	/* The size up to which the directory may grow (store/size.h). */
+	uint64_t size_max;
 
 	/* The values of directory_used and directory_disk_unit (store/size.h), in bytes.
 	 * size_measure and size_commit update them. */

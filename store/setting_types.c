@@ -13,27 +13,24 @@ static const struct setting_audit spare_set = { "spare.set", "spare.remove", NUL
 	                                        SETTING_LABEL_KEY };
 
 static const struct setting_type types[] = {
-	{ SETTING_ACT, APPROVALS_LEVEL, &craton__act__descriptor, &cluster_set },
-	{ SETTING_APPROVER, APPROVALS_LEVEL, &craton__approver__descriptor, &cluster_set },
-	{ SETTING_ANSWERS, AGREEMENT_LEVEL, &craton__member_answers__descriptor, &cluster_set },
-	{ SETTING_BACKUP, BACKUP_LEVEL, NULL, &backup_save },
-	{ SETTING_BACKUP_FAILURE, BACKUP_FAILURE_LEVEL, &craton__backup_failure__descriptor,
-	  &cluster_set },
-	{ SETTING_CERTIFICATE, CERTIFICATES_LEVEL, &craton__certificate_info__descriptor,
-	  &cluster_set },
-	{ SETTING_DUTY, LEVEL_FIRST, NULL, &member_set },
-	{ SETTING_FORMER_HOLDINGS, LAYOUT_LEVEL, &craton__holdings__descriptor, &cluster_set },
-	{ SETTING_GUESSES, LOGINS_LEVEL, &craton__guesses__descriptor, &cluster_set },
-	{ SETTING_HOLDINGS, RESIDENT_LEVEL, &craton__holdings__descriptor, &cluster_set },
-	{ SETTING_MEANINGS, AGREEMENT_LEVEL, &craton__meanings__descriptor, &cluster_set },
-	{ SETTING_MEMBER, MEMBERS_LEVEL, &craton__member_record__descriptor, &cluster_set },
-	{ SETTING_MEMBER_KEYS, ROUTINE_RENEWAL_LEVEL, &craton__member_keys__descriptor,
-	  &cluster_set },
-	{ SETTING_RENEWAL, RENEWALS_LEVEL, &craton__renewal__descriptor, &cluster_set },
-	{ SETTING_SPARE, SPARE_LEVEL, &craton__spare_token__descriptor, &spare_set },
-	{ SETTING_TOKEN, PROOF_LEVEL, &craton__token_record__descriptor, &cluster_set },
+	{ SETTING_ACT, &craton__act__descriptor, &cluster_set },
+	{ SETTING_APPROVER, &craton__approver__descriptor, &cluster_set },
+	{ SETTING_ANSWERS, &craton__member_answers__descriptor, &cluster_set },
+	{ SETTING_BACKUP, NULL, &backup_save },
+	{ SETTING_BACKUP_FAILURE, &craton__backup_failure__descriptor, &cluster_set },
+	{ SETTING_CERTIFICATE, &craton__certificate_info__descriptor, &cluster_set },
+	{ SETTING_DUTY, NULL, &member_set },
+	{ SETTING_FORMER_HOLDINGS, &craton__holdings__descriptor, &cluster_set },
+	{ SETTING_GUESSES, &craton__guesses__descriptor, &cluster_set },
+	{ SETTING_HOLDINGS, &craton__holdings__descriptor, &cluster_set },
+	{ SETTING_MEANINGS, &craton__meanings__descriptor, &cluster_set },
+	{ SETTING_MEMBER, &craton__member_record__descriptor, &cluster_set },
+	{ SETTING_MEMBER_KEYS, &craton__member_keys__descriptor, &cluster_set },
+	{ SETTING_RENEWAL, &craton__renewal__descriptor, &cluster_set },
+	{ SETTING_SPARE, &craton__spare_token__descriptor, &spare_set },
+	{ SETTING_TOKEN, &craton__token_record__descriptor, &cluster_set },
 };
-static const struct setting_type plain_type = { "", LEVEL_FIRST, NULL, &cluster_set };
+static const struct setting_type plain_type = { "", NULL, &cluster_set };
 
 bool setting_is_of_type(const char *name, const char *type_name)
 {

@@ -72,8 +72,8 @@
  * founded lacks this setting, which means LEVEL_FIRST. */
 #define SETTING_FOUNDED "founded"
 
-/* Exists once the cluster refuses the login tickets (proofs of a login) of release 0.1.0
- * (store/slot/old_tickets.h). The value is OLD_TICKETS_REFUSED, and never changes. */
+/* Releases 0.3.0 to 0.6.0 wrote this setting. It has no effect, except that its log entry counts
+ * as a change that needs a backup. */
 #define SETTING_OLD_TICKETS "old-tickets"
 
 /* The logins that changes of a slot's access list have ended (store/slot/ended_logins.h). The key
@@ -229,9 +229,6 @@ struct setting_audit {
 struct setting_type {
 	/* The setting's name, or the prefix, which ends in a dot. */
 	const char *name;
-
-	/* The lowest cluster level (format version) at which the cluster keeps this setting. */
-	uint32_t level;
 
 	/* The protobuf type of the value, or NULL if the value is not a protobuf message. */
 	const ProtobufCMessageDescriptor *message;

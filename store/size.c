@@ -127,7 +127,7 @@ bool directory_has_expired_records(struct directory *directory, int64_t now_ms)
 
 bool directory_is_full(struct directory *directory)
 {
-	uint64_t limit = directory->size_limits.now - directory->size_limits.now / 16;
+	uint64_t limit = directory->size_max - directory->size_max / 16;
 	uint64_t used = directory_used(directory);
 	if (used < limit)
 		return false;
@@ -139,17 +139,14 @@ bool directory_is_full(struct directory *directory)
 
 enum err size_check_copy(struct directory *directory)
 {
-	bool is_first = directory_level(directory) == LEVEL_FIRST;
-	uint64_t limit = is_first ? directory->size_limits.first : directory->size_limits.now;
+	uint64_t limit = directory->size_max;
 	uint64_t used = directory_used(directory);
 	if (used <= limit)
 		return ERR_OK;
 
 	log_error("store",
 	          "directory too large for snapshot size_mib=%" PRIu64 " limit_mib=%" PRIu64
-	          " do=\"%s\"",
-	          used >> 20, limit >> 20,
-	          is_first ? "upgrade all nodes, then run `craton cluster upgrade`"
-	                   : "destroy objects that are not needed any more");
+	          " do=\"destroy objects that are not needed any more\"",
+	          used >> 20, limit >> 20);
 	return ERR_TOO_BIG;
 }

@@ -8,17 +8,7 @@
 
 /* The size in bytes of the largest snapshot that all nodes accept. For comparison, a million
  * objects take about 2.3 GiB if half of them are RSA keys of 2048 bits. */
-struct size_limits {
-	/* The limit while the cluster uses the formats of release 0.1.0 (LEVEL_FIRST). */
-	uint64_t first;
-
-	/* The limit once the cluster uses newer formats than those of release 0.1.0. */
-	uint64_t now;
-};
-
-/* The limits that every directory is opened with: a snapshot may have 1 GiB while the cluster uses
- * the formats of release 0.1.0, and 64 GiB afterwards. */
-#define SIZE_LIMITS ((struct size_limits){ .first = 1ull << 30, .now = 64ull << 30 })
+#define DIRECTORY_SIZE_MAX (64ull << 30)
 
 struct directory;
 
@@ -43,7 +33,7 @@ uint64_t directory_disk_unit(struct directory *directory);
 bool directory_has_expired_records(struct directory *directory, int64_t now_ms);
 
 /* Returns true, and logs a warning, if the directory is so large that no object may be created.
- * That is the case from 15/16 of size_limits.now. The last sixteenth is left for writes that are
+ * That is the case from 15/16 of DIRECTORY_SIZE_MAX. The last sixteenth is left for writes that are
  * still allowed: logins, changes of objects, and the results of requests. */
 bool directory_is_full(struct directory *directory);
 

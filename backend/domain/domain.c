@@ -36,7 +36,6 @@ struct domain {
 	struct secret *ticket_key;  /* written only before is_known is set */
 	_Atomic bool is_known;
 	_Atomic unsigned held_allowed, held_made;
-	_Atomic uint32_t cluster_level;
 	_Atomic unsigned wrong_results;
 
 	/* The token's abilities that the node has observed, indexed by enum observation. Each
@@ -136,16 +135,6 @@ unsigned domain_held_allowed(const struct domain *domain)
 unsigned domain_held_made(const struct domain *domain)
 {
 	return domain->held_made;
-}
-
-void domain_set_cluster_level(struct domain *domain, uint32_t level)
-{
-	domain->cluster_level = level;
-}
-
-uint32_t domain_cluster_level(const struct domain *domain)
-{
-	return domain->cluster_level;
 }
 
 const uint8_t *domain_id(const struct domain *domain)

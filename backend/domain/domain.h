@@ -220,15 +220,6 @@ bool domain_checks_results(const struct domain *domain);
  * HMAC keys): user, adopted or trusted. */
 enum domain_level domain_level(const struct domain *domain);
 
-/* Tells the domain the cluster's level: the version of the formats that all nodes can read
- * (store/level.h). The backend needs it because other nodes must be able to read the wrapped keys
- * that it produces. */
-void domain_set_cluster_level(struct domain *domain, uint32_t level);
-
-/* Returns the cluster's format version as last given to domain_set_cluster_level, or 0 before the
- * first such call. */
-uint32_t domain_cluster_level(const struct domain *domain);
-
 /* Sets the kinds of keys that the node handles in its own memory because the token cannot wrap
  * them. Both arguments are masks of enum held (backend/key/held.h). `allowed` has the kinds for
  * which the operator permits that. `made` has the kinds that the node generates in place of the

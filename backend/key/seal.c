@@ -43,7 +43,7 @@ bool seal_is_checked(const struct domain *domain, const Craton__Object *object)
 struct plan_token seal_token(struct domain *domain)
 {
 	return (struct plan_token){ token_traits(domain_token(domain)), domain_is_trusted(domain),
-		                    domain_seals_by_pair(domain), domain_cluster_level(domain) };
+		                    domain_seals_by_pair(domain) };
 }
 
 /* Writes the object's attributes as input for the MAC, in their stored order: sorted by type, and

@@ -178,10 +178,6 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
 CK_RV seal_data(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value,
                 Craton__Object *object);
 
-/* Works like seal_data, but writes the format SEAL_ENCRYPTED at any cluster level. */
-CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value,
-                     Craton__Object *object);
-
 /* Decrypts the value that seal_data or seal_value has sealed in `sealed`. The caller must have
  * verified the MAC, and frees `*out` with secret_destroy. */
 CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed,

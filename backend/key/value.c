@@ -238,10 +238,6 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
 #define SALT_SIZE 32
 #define ENCRYPTED_SIZE_MAX (ATTRIBUTE_SIZE_MAX + 2 * SALT_SIZE)
 
-/* The size in bytes of the longest value that every token unwraps together with its length prefix.
- */
-#define SURE_SIZE_MAX 56
-
 static CK_RV derive_data_key(struct domain *domain, CK_SESSION_HANDLE session, const uint8_t *salt,
                              bool must_confirm, struct secret **out)
 {
@@ -281,8 +277,8 @@ static enum seal_kind choose_kind(const Craton__Object *object)
 	return object_class(object) == CKO_DATA ? SEAL_OPEN : SEAL_VALUE;
 }
 
-CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value,
-                     Craton__Object *object)
+CK_RV seal_data(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value,
+                Craton__Object *object)
 {
 	struct buf encrypted;
 	buf_init(&encrypted, ENCRYPTED_SIZE_MAX);
@@ -297,29 +293,6 @@ CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session, const str
 
 	buf_finish(&encrypted);
 	return rv;
-}
-
-/* Seals the value as a generic secret, and makes sure that it can be unsealed. Some tokens wrap
- * longer secrets than they unwrap (NSS unwraps at most 256 bytes). seal_value tests that only for a
- * checked seal, so any other long value is tested here. */
-static CK_RV seal_as_secret(struct domain *domain, CK_SESSION_HANDLE session,
-                            const struct bytes *value, Craton__Object *object)
-{
-	struct secret *again = NULL;
-	CK_RV rv = seal_value(domain, session, choose_kind(object), value, object);
-	if (rv == CKR_OK && value->size > SURE_SIZE_MAX && !seal_is_checked(domain, object))
-		rv = unseal_bare(domain, session, object->sealed, &again);
-	secret_destroy(again);
-	return rv;
-}
-
-CK_RV seal_data(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value,
-                Craton__Object *object)
-{
-	struct plan_token token = seal_token(domain);
-	if (plan_data_format(&token) == SEAL_ENCRYPTED)
-		return seal_encrypted(domain, session, value, object);
-	return seal_as_secret(domain, session, value, object);
 }
 
 static CK_RV decrypt_data(struct domain *domain, CK_SESSION_HANDLE session,

@@ -13,6 +13,7 @@
 /* The level of the previous release, which is the lowest at which a node serves, and the lowest
  * that a peer's program must know. */
 #define LEVEL_FLOOR 6
+#define RELEASE_FLOOR "0.6.0"
 
 /* ---- Features of release 0.2.0 */
 

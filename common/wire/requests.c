@@ -1,5 +1,4 @@
 #include "common/wire/requests.h"
-#include "common/wire/levels.h"
 #include <limits.h>
 
 /* The offset of a field in a body. It does not compile if the field has another type. */

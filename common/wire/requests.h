@@ -33,9 +33,9 @@
 	  LIBRARY(REQUEST_SHORT_MUTATION, STATS_LOGIN)) \
 	X(INIT_TOKEN, answer_init_token, CHANGES_SLOT, audit_init_token, \
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_PIN), .action = "slot.init") \
-	X(INIT_PIN, answer_init_pin, CHANGES_SLOT | TAKES_TICKET | VOIDS_TICKET, audit_init_pin, \
+	X(INIT_PIN, answer_init_pin, CHANGES_SLOT | TAKES_TICKET, audit_init_pin, \
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_PIN), .action = "pin.init") \
-	X(SET_PIN, answer_set_pin, CHANGES_SLOT | TAKES_TICKET | VOIDS_TICKET, audit_set_pin, \
+	X(SET_PIN, answer_set_pin, CHANGES_SLOT | TAKES_TICKET, audit_set_pin, \
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_PIN), .action = "pin.set") \
 	/* Requests of applications that use the token or existing objects. */ \
 	X(RANDOM, answer_random, TOUCHES_SLOT | NEEDS_SERVING, NOT_AUDITED, \
@@ -108,13 +108,13 @@
 	  SLOT_IN(slot_set)) \
 	X(SLOT_REMOVE, answer_slot_remove, CHANGES_SLOTS, audit_slot_remove, SLOT_IN(slot_remove)) \
 	X(SLOT_UNLOCK, answer_slot_unlock, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_unlock, \
-	  SLOT_IN(slot_unlock), .level = LOGINS_LEVEL) \
+	  SLOT_IN(slot_unlock)) \
 	X(SLOT_LOGOUT, answer_slot_logout, NEEDS_ADMIN | NEEDS_REQUEST, audit_slot_logout, \
-	  SLOT_IN(slot_logout), .level = LOGINS_LEVEL) \
+	  SLOT_IN(slot_logout)) \
 	X(SLOT_PIN, answer_slot_pin, CHANGES_SLOTS | CATCHES_UP, audit_slot_pin, \
 	  .action = "pin.set") \
 	X(SO_PIN_RESET, answer_so_pin_reset, CHANGES_SLOTS | CATCHES_UP, audit_so_pin_reset, \
-	  SLOT_IN(so_pin_reset), .level = SO_PIN_RESET_LEVEL, .action = "pin.reset") \
+	  SLOT_IN(so_pin_reset), .action = "pin.reset") \
 	X(UNDELETE, answer_undelete, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_undelete, \
 	  SLOT_IN(undelete)) \
 	X(PURGE, answer_purge, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_purge, \
@@ -122,10 +122,10 @@
 	X(INVENTORY, answer_inventory, NEEDS_ADMIN | SERVES_AUDITOR, NOT_AUDITED) \
 	X(OFFER_LIST, answer_offer_list, NEEDS_ADMIN | CATCHES_UP, NOT_AUDITED)                    \
 	X(KEY_ATTACH, answer_key_attach, CHANGES_SLOTS | CATCHES_UP, audit_key_attach,             \
-	  SLOT_IN(key_attach), .level = RESIDENT_LEVEL, .action = "key.attach", \
+	  SLOT_IN(key_attach), .action = "key.attach", \
 	  .awaits_token = true) \
 	X(KEY_DETACH, answer_key_detach, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP,                 \
-	  audit_key_detach, SLOT_IN(key_detach), .level = RESIDENT_LEVEL, .action = "key.detach")  \
+	  audit_key_detach, SLOT_IN(key_detach), .action = "key.detach")  \
 	/* Requests of administrators about the cluster, its members and its spare tokens. */ \
 	X(STATUS, answer_status, NEEDS_ADMIN | SERVES_BACKUP | SERVES_WITNESS, NOT_AUDITED) \
 	X(CLIENT_LIST, answer_client_list, NEEDS_ADMIN | SERVES_WITNESS, NOT_AUDITED) \
@@ -137,10 +137,9 @@
 	X(CLUSTER_UPGRADE, answer_cluster_upgrade, NEEDS_ADMIN | NEEDS_REQUEST, \
 	  audit_cluster_upgrade) \
 	X(VERIFY_STATE, answer_verify_state, NEEDS_ADMIN | SERVES_WITNESS, audit_verify_state) \
-	X(VERIFY_OBJECTS, answer_verify_objects, NEEDS_ADMIN | NEEDS_SERVING, NOT_AUDITED, \
-	  .level = PLACES_LEVEL) \
+	X(VERIFY_OBJECTS, answer_verify_objects, NEEDS_ADMIN | NEEDS_SERVING, NOT_AUDITED) \
 	X(VERIFY_END, answer_verify_end, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, \
-	  audit_verify_end, .level = VERIFY_LEVEL) \
+	  audit_verify_end) \
 	X(ADDRESS_PROBE, answer_address_probe, NEEDS_ADMIN | SERVES_WITNESS, NOT_AUDITED) \
 	X(MEMBER_SET, answer_member_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_set) \
 	X(MEMBER_ADD, answer_member_add, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_add) \
@@ -161,10 +160,8 @@
 	X(SPARE_SET, answer_spare_set, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_spare_set) \
 	/* Requests of administrators about changes that need several approvals. */ \
 	X(APPROVAL_LIST, answer_approval_list, NEEDS_ADMIN | CATCHES_UP, NOT_AUDITED) \
-	X(APPROVAL_VOTE, answer_approval_vote, NEEDS_ADMIN | NEEDS_REQUEST, audit_approval_vote, \
-	  .level = APPROVALS_LEVEL) \
-	X(APPROVER_SET, answer_approver_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_approver_set, \
-	  .level = APPROVALS_LEVEL) \
+	X(APPROVAL_VOTE, answer_approval_vote, NEEDS_ADMIN | NEEDS_REQUEST, audit_approval_vote) \
+	X(APPROVER_SET, answer_approver_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_approver_set) \
 	/* Requests of administrators about certificates, the audit trail and backups. */ \
 	X(TLS_SHOW, answer_tls_show, NEEDS_ADMIN | SERVES_WITNESS, NOT_AUDITED) \
 	X(TLS_REQUEST, answer_tls_request, NEEDS_ADMIN | SERVES_WITNESS, audit_tls_request) \
@@ -173,17 +170,16 @@
 	X(CERTIFICATE_RECORD, answer_certificate_record, \
 	  NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_certificate_record) \
 	X(CERTIFICATE_FORGET, answer_certificate_forget, NEEDS_ADMIN | NEEDS_REQUEST, \
-	  audit_certificate_forget, .level = CERTIFICATE_AUTHORS_LEVEL) \
+	  audit_certificate_forget) \
 	X(CERTIFICATE_LIST, answer_certificate_list, NEEDS_ADMIN | CATCHES_UP | SERVES_WITNESS, \
 	  NOT_AUDITED) \
 	X(CERTIFICATE_REVOKE, answer_certificate_revoke, \
 	  NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_certificate_revoke) \
 	X(RENEWAL_REQUEST, answer_renewal_request, \
 	  NEEDS_REQUEST | CATCHES_UP | SERVES_BACKUP | SERVES_AUDITOR, audit_renewal_request, \
-	  .level = RENEWALS_LEVEL, .action = "certificate.request") \
+	  .action = "certificate.request") \
 	X(RENEWAL_ANSWER, answer_renewal_answer, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, \
-	  audit_renewal_answer, \
-	  .level = RENEWALS_LEVEL, .action = "certificate.renew") \
+	  audit_renewal_answer, .action = "certificate.renew") \
 	X(USAGE_FLUSH, answer_usage_flush, NEEDS_ADMIN | SERVES_WITNESS, NOT_AUDITED) \
 	X(AUDIT_READ, answer_audit_read, NEEDS_ADMIN | SERVES_AUDITOR | SERVES_WITNESS, \
 	  NOT_AUDITED) \
@@ -218,11 +214,6 @@ enum request_need {
 	 * that copy must reach the highest log index that the client has seen (Request.index_min),
 	 * and be as current as the cluster's settings demand. */
 	CATCHES_UP = 32,
-
-	/* The request changes a PIN. While the cluster's format version is below LOGINS_LEVEL, the
-	 * change also invalidates the client's own ticket (its proof of login). With this flag, the
-	 * node still accepts that ticket in a retry of the same request. */
-	VOIDS_TICKET = 64,
 
 	/* The client must be logged in if the slot is set to require a login for changes. */
 	MAY_NEED_LOGIN = 128,
@@ -365,11 +356,6 @@ enum request_creation {
 struct request_type {
 	/* The preconditions that the node checks, as flags of enum request_need. */
 	unsigned needs;
-
-	/* The lowest cluster level (the format version that all nodes support,
-	 * common/wire/levels.h) at which the node accepts the request, or 0 for any level. The log
-	 * entry that the request produces is marked as needing at least this level. */
-	uint32_t level;
 
 	/* True if the PKCS#11 library sends this request. Otherwise `kind` and `metric` are not
 	 * set, and the request is counted as STATS_ADMIN. */

@@ -4,12 +4,6 @@
 #include "node/reconcile/gate.h"
 #include "node/request/context.h"
 
-/* ---- upgrade.c: the version gate (node/reconcile/gate.h) */
-
-/* Returns CKR_OK if the cluster has reached `level`, a version of its formats. Otherwise it fails
- * the request with a fault whose text tells the administrator how to upgrade. */
-CK_RV gate_require(struct context *context, uint32_t level);
-
 /* ---- member_list.c: the nodes of the Raft configuration */
 
 /* Returns the name of the node `id`, or "" if that is neither this node nor a peer in `status`. The

@@ -105,9 +105,7 @@ CK_RV answer_approver_set(struct context *context)
 		                    "certificate of an administrator",
 		                    APPROVER_NAME_MAX);
 
-	if (given && given->certificate &&
-	    directory_level(context->node->directory) >= ROUTINE_RENEWAL_LEVEL) {
-		event.level = ROUTINE_RENEWAL_LEVEL;
+	if (given && given->certificate) {
 		certificate.expires_ms = given->certificate->expires_ms;
 		if (given->certificate->issuers.len <= ISSUER_MARKS_SIZE_MAX)
 			certificate.issuers = given->certificate->issuers;

@@ -75,7 +75,7 @@ enum err approvers_read_state(struct node *node, Craton__Approvals **out)
 		return err;
 
 	Craton__Approvals *approvals = *out;
-	approvals->has_routine_renewal = directory_level(node->directory) >= ROUTINE_RENEWAL_LEVEL;
+	approvals->has_routine_renewal = true;
 	if (approvals->n_approvers && node->tls && !tls_get_credentials(node->tls, &trusted))
 		err = ERR_NO_MEMORY;
 	for (size_t i = 0; err == ERR_OK && i < approvals->n_approvers; i++)
@@ -135,7 +135,6 @@ static void store_callers_certificate(struct context *context, const Craton__App
 	approver.certificate = &certificate;
 	set.approver = &approver;
 	set.change = CRATON__APPROVER_CHANGE__APPROVER_RENEW;
-	event.level = ROUTINE_RENEWAL_LEVEL;
 
 	change_commit(context, &key, &event, context_deadline_in(context, NOTE_MS), &record);
 	context_clear_fault(context);

@@ -62,8 +62,7 @@ static CK_RV begin(struct context *context, const struct id *id)
 	if (rv == CKR_OK && request->is_follower)
 		rv = followers_record(context);
 
-	if (rv != CKR_OK || backups_add(context->node->backups, id, request->format_max,
-	                                request->is_follower) == ERR_OK)
+	if (rv != CKR_OK || backups_add(context->node->backups, id, request->is_follower) == ERR_OK)
 		return rv;
 
 	return context_fail(context, CRATON__FAULT__FAULT_BUSY,
@@ -139,8 +138,7 @@ static CK_RV record_download(struct context *context, const ProtobufCBinaryData 
 {
 	char id[ID_TEXT_SIZE];
 	audit_format_hex(id, sizeof id, backup);
-	if (strcmp(id, context->client->backup_read) == 0 ||
-	    directory_level(context->node->directory) < AUDIT_LEVEL)
+	if (strcmp(id, context->client->backup_read) == 0)
 		return CKR_OK;
 
 	return audit_record_first(context, CRATON__FAULT__FAULT_NOT_SERVING, "backup.read", id,
@@ -195,22 +193,6 @@ void audit_backup_read(struct audit *audit)
 	log_audit(audit, "download backup backup=%s", id);
 }
 
-/* Returns the log index of the backup that the client has saved. Returns 0 if it is unknown, or is
- * from before a restore or recovery (another era). Clients of earlier releases do not send the
- * index, so it is taken from this node's backup with that id. That backup must have the time that
- * the client reports, because a restarted node writes a newer backup under the same id. */
-static uint64_t find_index(struct context *context, const struct id *id)
-{
-	const Craton__BackupEnd *request = context->request->backup_end;
-	struct backup_state state;
-	struct complaint ignored;
-	if (request->index)
-		return request->era == directory_era(context->node->directory) ? request->index : 0;
-
-	bool is_known = backups_look(context->node->backups, id, &state, &ignored) == ERR_OK;
-	return is_known && state.size && state.taken_ms == request->taken_ms ? state.index : 0;
-}
-
 /* Proposes the `event` that records the time of a backup by `craton backup follow`. The event does
  * not name the client (event->source), so it leaves no audit record. It needs no request id,
  * because applying it twice does no harm. */
@@ -224,22 +206,15 @@ static CK_RV propose_for_follower(struct context *context, const Craton__Event *
 	return rv == CKR_OK ? context_set_done(context) : rv;
 }
 
-/* Records the time and the log index of a saved backup in the directory. A cluster whose format
- * level is below BACKUP_LEVEL keeps neither, and one below BACKUP_MARK_LEVEL keeps only the time.
- */
+/* Records the time and the log index of a saved backup in the directory. */
 static CK_RV note_time(struct context *context, int64_t taken_ms, uint64_t index)
 {
 	struct setting_event event;
 	char text[24];
-	if (directory_level(context->node->directory) < BACKUP_LEVEL)
-		return context_set_done(context);
 
 	snprintf(text, sizeof text, "%" PRId64, taken_ms);
 	setting_event_init(&event, SETTING_BACKUP, text, strlen(text));
-	event.change.backup_index = directory_level(context->node->directory) >= BACKUP_MARK_LEVEL
-	                                    ? index
-	                                    : 0;
-	event.event.level = event.change.backup_index ? BACKUP_MARK_LEVEL : BACKUP_LEVEL;
+	event.change.backup_index = index;
 
 	if (context->request->backup_end->is_follower)
 		return propose_for_follower(context, &event.event);
@@ -248,8 +223,7 @@ static CK_RV note_time(struct context *context, int64_t taken_ms, uint64_t index
 
 /* Refuses to record a backup from before the domain keys were replaced. A client may have fetched
  * the file before the replacement, and report it only afterwards. The backup's era decides, which
- * is a number that grows with such a replacement. Releases before 0.4.0 send neither index nor era,
- * so the backup's time decides for them. */
+ * is a number that grows with such a replacement. */
 static CK_RV refuse_former_domain(struct context *context)
 {
 	const Craton__BackupEnd *request = context->request->backup_end;
@@ -258,10 +232,7 @@ static CK_RV refuse_former_domain(struct context *context)
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the former domains");
 
-	bool is_former = request->taken_ms < former.replaced_ms;
-	if (request->index)
-		is_former = request->era < former.next_era;
-	if (!is_former)
+	if (request->era >= former.next_era)
 		return CKR_OK;
 
 	return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
@@ -276,7 +247,6 @@ CK_RV answer_backup_end(struct context *context)
 	if (!read_id(context, &request->id, &id))
 		return CKR_FUNCTION_FAILED;
 
-	uint64_t index = find_index(context, &id);
 	backups_remove(context->node->backups, &id);
 	if (!request->is_complete) {
 		CK_RV rv = *request->failure ? backup_failures_record(context) : CKR_OK;
@@ -286,6 +256,9 @@ CK_RV answer_backup_end(struct context *context)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "the request lacks the time at which the backup was taken");
 
+	/* An index from before a restore or recovery (another era) means nothing now. */
+	uint64_t index = request->era == directory_era(context->node->directory) ? request->index
+	                                                                         : 0;
 	CK_RV rv = index ? CKR_OK : refuse_former_domain(context);
 	if (rv == CKR_OK)
 		rv = note_time(context, request->taken_ms, index);

@@ -95,7 +95,6 @@ static CK_RV write_record(struct context *context, const void *value, size_t siz
 	struct setting_name name = name_record(context);
 	struct setting_event event;
 	setting_event_init(&event, name.text, value, size);
-	event.event.level = BACKUP_FAILURE_LEVEL;
 
 	enum err err = node_propose(context->node, NULL, &event.event, context->deadline);
 	return context_fail_err(context, err, "recording the state of the backup job");
@@ -147,8 +146,6 @@ CK_RV backup_failures_record(struct context *context)
 	const Craton__BackupEnd *request = context->request->backup_end;
 	char cause[BACKUP_FAILURE_CAUSE_SIZE], host[HOST_SIZE];
 	escape_controls(cause, sizeof cause, request->failure);
-	if (directory_level(context->node->directory) < BACKUP_FAILURE_LEVEL)
-		return CKR_OK;
 
 	struct backup_mark mark;
 	enum err err = directory_backup_mark(context->node->directory, &mark);

@@ -7,8 +7,7 @@
  * only the job's counts until there is a new one.
  *
  * The records are in the directory, so that every node's status page and metrics have them. They
- * leave no audit record, and do not count as changes that need a backup. Below
- * BACKUP_FAILURE_LEVEL nothing is recorded. */
+ * leave no audit record, and do not count as changes that need a backup. */
 #pragma once
 #include "node/request/context.h"
 

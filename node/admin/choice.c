@@ -135,8 +135,6 @@ CK_RV choice_answer(struct context *context, const char *subject, const char *me
 	CK_RV rv = context_fail_err(context,
 	                            consensus_barrier(consensus, context->deadline, &index),
 	                            "reading the members' answers");
-	if (rv == CKR_OK)
-		rv = gate_require(context, AGREEMENT_LEVEL);
 
 	for (int i = 0; rv == CKR_OK && !is_done && i <= WRITES_MAX; i++)
 		rv = try_choice(context, &choice, member, &is_done);

@@ -6,7 +6,6 @@
 #include "node/request/source.h"
 #include "store/setting_types.h"
 #include "store/transfer/refounding.h"
-#include "common/wire/levels.h"
 #include <string.h>
 
 #define ENTRY_SIZE ((size_t)16) /* an entry of SETTING_FOLLOWERS: a hash and a time */
@@ -78,7 +77,6 @@ static CK_RV commit_record(struct context *context, const struct buf *list,
 	struct id key = change_key(0, &(ProtobufCBinaryData){ sizeof digest, digest }, 0);
 
 	setting_event_init(&event, SETTING_FOLLOWERS, renewed->data, renewed->size);
-	event.event.level = BACKUP_MARK_LEVEL;
 	event.event.source = source_describe(context, &source);
 	event.event.source->action = action;
 
@@ -94,9 +92,7 @@ static CK_RV commit_record(struct context *context, const struct buf *list,
 CK_RV followers_record(struct context *context)
 {
 	struct buf list, renewed;
-	CK_RV rv = gate_require(context, BACKUP_MARK_LEVEL);
-	if (rv != CKR_OK)
-		return rv;
+	CK_RV rv = CKR_OK;
 
 	read_list(context->node, &list);
 	buf_init(&renewed, FOLLOWERS_MAX * ENTRY_SIZE);

@@ -3,7 +3,6 @@
 #include "node/admin/admin_private.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
-#include "store/slot/old_tickets.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -75,16 +74,12 @@ static CK_RV refuse_name(struct context *context, const char *name)
 	                    "no setting is called \"%.40s\"; there are: %s", name, names);
 }
 
-/* Commits a new value of the setting `name`. `level` is the format level that the cluster must have
- * reached for this setting, or 0 if any will do. */
-static CK_RV commit_setting(struct context *context, const char *name, const char *text,
-                            uint32_t level)
+/* Commits a new value of the setting `name`. */
+static CK_RV commit_setting(struct context *context, const char *name, const char *text)
 {
 	struct setting_event event;
-	CK_RV rv = gate_require(context, level);
 	setting_event_init(&event, name, text, strlen(text));
-	event.event.level = level;
-	return rv == CKR_OK ? change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL) : rv;
+	return change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL);
 }
 
 static CK_RV set_cluster_setting(struct context *context, const struct cluster_setting *setting,
@@ -96,19 +91,13 @@ static CK_RV set_cluster_setting(struct context *context, const struct cluster_s
 	if (cluster_setting_check(setting, given, &value, &complaint) != ERR_OK)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "%s", complaint.text);
 
-	return commit_setting(context, setting->name, cluster_setting_format(setting, value, text),
-	                      setting->level);
+	return commit_setting(context, setting->name, cluster_setting_format(setting, value, text));
 }
 
 CK_RV answer_cluster_set(struct context *context)
 {
 	const Craton__ClusterSetting *body = context->request->cluster_set;
 
-	/* This request comes from `craton cluster end-old-logins`. The change cannot be taken back,
-	 * so it is not in the table of ordinary settings. */
-	if (strcmp(body->name, SETTING_OLD_TICKETS) == 0 &&
-	    strcmp(body->value, OLD_TICKETS_REFUSED) == 0)
-		return commit_setting(context, body->name, body->value, OLD_TICKETS_LEVEL);
 	if (strncmp(body->name, CHOICE_PREFIX, strlen(CHOICE_PREFIX)) == 0)
 		return choice_answer(context, body->name + strlen(CHOICE_PREFIX), body->value);
 

@@ -1,5 +1,4 @@
-/* Handles `craton cluster upgrade`, and refuses requests that need a newer format level than the
- * cluster has (the version gate, node/reconcile/gate.h). */
+/* Handles `craton cluster upgrade`, which opens the version gate (node/reconcile/gate.h). */
 #include "node/admin/admin_private.h"
 #include "node/propose.h"
 #include "node/request/audit.h"
@@ -44,22 +43,6 @@ static CK_RV await_gate_step(struct context *context, struct gate_view *view,
 
 		poll(NULL, 0, POLL_MS);
 	}
-}
-
-CK_RV gate_require(struct context *context, uint32_t level)
-{
-	struct gate_view view;
-	struct gate_next next = { .node = NULL };
-	if (directory_level(context->node->directory) >= level)
-		return CKR_OK;
-
-	CK_RV rv = await_gate_step(context, &view, &next);
-	if (rv != CKR_OK)
-		return rv;
-
-	if (next.step == GATE_WAITS_FOR_NODE || next.step == GATE_CORRECT)
-		return refuse_older_node(context, next.node);
-	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "this needs " UPGRADE_ADVICE);
 }
 
 CK_RV answer_cluster_upgrade(struct context *context)

@@ -170,12 +170,11 @@ uint32_t obedience_find_old_openers(const struct agreement_view *view, uint64_t 
  * An older release may have made ciphertexts that ignore the option, and a result that obeys it may
  * not be recorded yet. Serving the call would then add a second format, so no member is returned
  * unless the two formats can coexist. For that, a failed decryption must be retried on the other
- * members. Nodes up to 0.5.0 do not ask for that retry. It is also limited to RSA, because a
+ * members. That is limited to RSA, because a
  * multi-part GCM decryption cannot be repeated. */
 static uint32_t find_servers(const struct agreement_view *view, uint64_t id)
 {
-	bool allows_two_formats = view->passes_decryption_on &&
-	                          question_from_id(id).key_type == CKK_RSA;
+	bool allows_two_formats = question_from_id(id).key_type == CKK_RSA;
 	struct sorted_meanings meanings = sort_meanings(view, id);
 
 	if (!meanings.has_right && !allows_two_formats && obedience_find_old_openers(view, id))

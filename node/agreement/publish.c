@@ -39,7 +39,6 @@ enum err agreement_write_meanings(struct node *node, struct agreement_view *view
 	buf_init(&packed, AGREEMENT_RECORD_SIZE_MAX);
 	enum err err = meanings_pack(&view->meanings, &packed);
 	setting_event_init(&setting, SETTING_MEANINGS, packed.data, packed.size);
-	setting.event.level = node_get_setting_level(node, SETTING_MEANINGS);
 	setting.event.since = since;
 	setting.event.source = source;
 	if (err == ERR_OK)
@@ -151,7 +150,7 @@ static enum err record_meanings(struct publish_turn *turn)
 static enum err write_due(struct publish_turn *turn, bool is_surveyed)
 {
 	enum err err = agreement_view_read(turn->agreement->node->directory, &turn->view);
-	if (err != ERR_OK || !turn->view->is_kept)
+	if (err != ERR_OK || !turn->view->is_kept || turn->agreement->node->is_below_floor)
 		return err;
 
 	if (is_surveyed)

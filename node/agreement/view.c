@@ -340,9 +340,7 @@ static enum err read_origin(struct directory *directory, struct agreement_view *
 		err = directory_read_founding_level(directory, &founded);
 
 	view->is_upgraded = is_founded && founded < AGREEMENT_LEVEL;
-	view->passes_decryption_on = directory_level(directory) >= OLD_FORMAT_LEVEL;
-	view->is_kept = is_founded &&
-	                (!view->is_upgraded || directory_level(directory) >= AGREEMENT_LEVEL);
+	view->is_kept = is_founded;
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 

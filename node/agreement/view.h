@@ -69,18 +69,13 @@ struct meanings {
  * test calls, and of the results that the cluster has recorded as right. Where a set of members is
  * a bit mask, bit i stands for members[i]. */
 struct agreement_view {
-	/* True if the cluster keeps records of its tokens' test results. It does if a release with
-	 * these records founded it, or once its format version has been raised far enough after an
-	 * upgrade of all nodes. */
+	/* True if the cluster keeps records of its tokens' test results. It does once it is
+	 * founded. */
 	bool is_kept;
 
 	/* True if the cluster was founded by an older release that did not compare the test results
 	 * of the members' tokens. Its members may then have served calls with differing results. */
 	bool is_upgraded;
-
-	/* True if every node passes a failed decryption on to the members that may know its format.
-	 */
-	bool passes_decryption_on;
 
 	struct meanings meanings;
 

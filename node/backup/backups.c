@@ -38,7 +38,6 @@ enum backup_step {
 struct backup {
 	enum backup_step step;
 	struct id id;
-	uint32_t format_max; /* the newest format that the client reads */
 	/* The backup's unlinked file. Only the writing thread uses it until the backup is
 	 * complete. */
 	int fd;
@@ -221,9 +220,7 @@ static enum err write_records(struct backups *backups, struct backup *backup,
 		return err;
 
 	Craton__BackupHead head = *directory_export_head(export);
-	head.format = head.level >= BACKUP_FORMAT_LEVEL && backup->format_max >= BACKUP_FORMAT
-	                      ? BACKUP_FORMAT
-	                      : BACKUP_FORMAT_FIRST;
+	head.format = BACKUP_FORMAT;
 	/* protobuf-c's strings are not const; packing only reads them */
 	head.version = (char *)(uintptr_t)CRATON_VERSION;
 	head.node = (char *)(uintptr_t)node->config->name;
@@ -231,8 +228,8 @@ static enum err write_records(struct backups *backups, struct backup *backup,
 	head.is_checked = true;
 	head.time_ms = backup_head_changed_ms(&head);
 
-	/* A cluster from an older release may have no records of its members yet. A restore needs
-	 * their ids and names, so they are taken from the Raft configuration. */
+	/* A cluster that has only just reached the floor may have no records of its members yet. A
+	 * restore needs their ids and names, so they are taken from the Raft configuration. */
 	if (!head.n_members) {
 		head.members = nodes->members;
 		head.n_members = nodes->n_members;
@@ -357,8 +354,7 @@ static int64_t take_turn(void *context)
 
 /* ---- Functions for request handlers */
 
-enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max,
-                     bool is_followed)
+enum err backups_add(struct backups *backups, const struct id *id, bool is_followed)
 {
 	enum err err = ERR_OK;
 	backups_expire(backups, clock_ms());
@@ -369,7 +365,6 @@ enum err backups_add(struct backups *backups, const struct id *id, uint32_t form
 	if (place)
 		*place = (struct backup){ .step = BACKUP_WAITS,
 			                  .id = *id,
-			                  .format_max = format_max,
 			                  .asked_ms = clock_ms(),
 			                  .is_followed = is_followed };
 	else if (is_new)

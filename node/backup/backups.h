@@ -66,11 +66,10 @@ void backups_destroy(struct backups *backups);
 
 /* ---- Any thread may call the functions below. None of them waits for a backup to be written. */
 
-/* Queues a new backup under `id`, unless a backup with this id exists already. `format_max` is the
- * newest backup format that the client reads. `is_followed` marks a backup for
- * `craton backup follow`. Returns ERR_BUSY if the node holds BACKUPS_MAX backups already. */
-enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max,
-                     bool is_followed);
+/* Queues a new backup under `id`, unless a backup with this id exists already.  `is_followed` marks
+ * a backup for `craton backup follow`. Returns ERR_BUSY if the node holds BACKUPS_MAX backups
+ * already. */
+enum err backups_add(struct backups *backups, const struct id *id, bool is_followed);
 
 /* Stores the progress of the backup `id` in `out`. Returns ERR_NOT_FOUND if there is no such
  * backup. If writing the backup has failed, returns that error with its complaint and discards the

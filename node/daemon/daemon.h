@@ -38,8 +38,7 @@ int exit_report(enum err err, const struct complaint *complaint);
 
 /* Signals the running node with the pid `node` to reload its TLS files, and waits for its reply.
  * Returns ERR_CONFIG or ERR_NOT_YET if the node cannot use the files, and ERR_CLOSED if it cannot
- * be signalled. Returns ERR_TIMEOUT if the files are good but the node does not reply, which a node
- * of release 0.2.0 never does. */
+ * be signalled. Returns ERR_TIMEOUT if the files are good but the node does not reply. */
 enum err reload_request(const struct node_config *config, pid_t node, struct complaint *complaint);
 
 /* ---- The takeover from a background process (takeover.c).

@@ -5,6 +5,7 @@
 #include "common/base/routine.h"
 #include "node/backup/backups.h"
 #include "node/reconcile/founding.h"
+#include "node/reconcile/gate.h"
 #include "node/reconcile/reconciler.h"
 #include "node/reconcile/membership.h"
 #include "node/admin/settings.h"
@@ -22,7 +23,6 @@
 #include "node/monitor/monitor.h"
 #include "node/node_secrets.h"
 #include "node/pin/pin_watch.h"
-#include "node/request/ticket.h"
 #include "node/resident/residents.h"
 #include "node/tls/client_chains.h"
 #include "node/tls/tls_watch.h"
@@ -78,6 +78,7 @@ static void setting_changed(void *context)
 	if (trust_is_own_key_revoked(node))
 		end_as_revoked(node);
 
+	node_note_level(node);
 	settings_learn(node);
 	holders_invalidate(node->holders);
 	routine_wake(node->reconciler);
@@ -250,6 +251,7 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 	if (err != ERR_OK)
 		return err;
 
+	node_note_level(node);
 	node_learn_domain(node);
 	settings_learn(node);
 	if (!(node->membership = membership_create(node)) ||
@@ -275,11 +277,10 @@ static enum err open_parts(struct node *node, struct complaint *complaint)
 	if (err != ERR_OK)
 		return err;
 
-	node->ticket_key = ticket_key(node->cluster_secret);
 	node->attempts = attempts_create();
 	node->clients = client_table_create(config->state_folder);
 	node->client_chains = client_chains_create();
-	if (!node->ticket_key || !node->attempts || !node->client_chains || !node->clients)
+	if (!node->attempts || !node->client_chains || !node->clients)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 
 	struct state_owner owner = { (uint64_t)config->id, config->name, node->cluster_secret };
@@ -400,7 +401,8 @@ static void consensus_failed(void *context)
 #define JOINING_LOOK_MS 500
 
 /* Waits until the node has applied what the cluster committed while it was down, so that its first
- * reply is up to date. Without a majority it gives up, and serves the state that it has. */
+ * reply is up to date. Without a majority it gives up, and serves the state that it has, unless
+ * that is below the floor. */
 static void catch_up(struct node *node)
 {
 	uint64_t index;
@@ -413,11 +415,18 @@ static void catch_up(struct node *node)
 	while (err == ERR_TIMEOUT && node_has_leader(node) && !deadline_passed(last) &&
 	       node_state(node) != NODE_STOPPING);
 
-	if (err != ERR_OK && node_state(node) != NODE_STOPPING)
+	if (err != ERR_OK && node_state(node) != NODE_STOPPING && node->is_below_floor)
+		log_warn("node", "not serving without majority reason=\"%s\"",
+		         node_explain_floor(node));
+	else if (err != ERR_OK && node_state(node) != NODE_STOPPING)
 		log_warn("node", "serving without majority err=%s applied=%llu", err_name(err),
 		         (unsigned long long)consensus_applied(node->consensus));
 	if (err != ERR_OK && node_state(node) != NODE_STOPPING)
 		moves_advise(node);
+
+	/* The reconciler tries again after a failure. */
+	if (err == ERR_OK && node->is_below_floor)
+		(void)gate_open_to_floor(node);
 }
 
 static void show_progress(struct node *node)
@@ -706,7 +715,6 @@ bool node_close(struct node *node)
 	tls_watch_destroy(node->tls_watch);
 	tls_destroy(node->tls);
 
-	secret_destroy(node->ticket_key);
 	secret_destroy(node->token_pin);
 	secret_destroy(node->cluster_secret);
 

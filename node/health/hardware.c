@@ -54,8 +54,6 @@ enum err hardware_read_flags(struct node *node, CK_FLAGS *out)
 {
 	enum hardware_verdict verdict;
 	*out = 0;
-	if (directory_level(node->directory) < HARDWARE_LEVEL)
-		return ERR_OK;
 
 	enum err err = read_verdict(node, &verdict);
 	if (err == ERR_OK && (verdict == VERDICT_HARDWARE ||

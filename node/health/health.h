@@ -98,7 +98,7 @@ bool node_learn_domain(struct node *node);
 
 /* Sets *out to CKF_HW_SLOT if the slots of all members' tokens have that flag, and otherwise to 0.
  * The value comes from the members' records in the directory, so
- * every member gives the same. It is 0 until the version gate opens.
+ * every member gives the same.
  *
  * The function reads all records, unless the directory is unchanged since the last call. Returns
  * ERR_NO_MEMORY or ERR_IO on failure. */

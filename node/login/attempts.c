@@ -8,8 +8,6 @@
 #include <string.h>
 
 struct role_attempts {
-	struct id uncounted[LOGIN_FAILURES_MAX]; /* once full the PIN is locked here, so no more come */
-	unsigned uncounted_count;
 	struct pending_guess *pending;
 	size_t pending_count;
 };
@@ -176,32 +174,4 @@ void attempts_counted(struct attempts *attempts, uint32_t slot, Craton__Role rol
 		end--;
 	if (end > 0)
 		memmove(&list->pending[end - 1], &list->pending[end], (list->pending_count-- - end) * sizeof *list->pending);
-}
-
-unsigned attempts_uncounted(struct attempts *attempts, struct directory *directory, uint32_t slot, Craton__Role role)
-{
-	struct role_attempts *list = find_role(attempts, slot, role);
-	unsigned kept = 0;
-	for (unsigned i = 0; i < list->uncounted_count; i++) {
-		struct request_record record;
-		if (directory_request(directory, &list->uncounted[i], &record) != ERR_OK)
-			list->uncounted[kept++] = list->uncounted[i];
-	}
-	list->uncounted_count = kept;
-	return kept;
-}
-
-void attempts_remember(struct attempts *attempts, uint32_t slot, Craton__Role role, const struct id *request)
-{
-	struct role_attempts *list = find_role(attempts, slot, role);
-	for (unsigned i = 0; i < list->uncounted_count; i++)
-		if (id_equal(&list->uncounted[i], request))
-			return;
-	if (list->uncounted_count < LOGIN_FAILURES_MAX)
-		list->uncounted[list->uncounted_count++] = *request;
-}
-
-void attempts_forget(struct attempts *attempts, uint32_t slot, Craton__Role role)
-{
-	find_role(attempts, slot, role)->uncounted_count = 0;
 }

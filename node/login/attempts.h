@@ -18,7 +18,7 @@ void attempts_leave(struct attempts *attempts, uint32_t slot);
 /* Between the two: names the queue in which the slot's holder waits from now on, or NULL. Its progress counts for the waiting logins too. */
 void attempts_note_wait(struct attempts *attempts, uint32_t slot, const struct queue_progress *queue);
 
-/* Between the two, once wrong PINs are counted by client: the last one that may not be counted yet, of this client or, if that has never logged
+/* Between the two: the last wrong guess that may not be counted yet, of this client or, if that has never logged
  * in, of any other such client. At most one of each is kept: until it is counted they try no more. */
 struct pending_guess {
 	uint8_t client[GUESSER_SIZE];
@@ -29,9 +29,3 @@ bool attempts_pending(struct attempts *attempts, uint32_t slot, Craton__Role rol
                       struct pending_guess *out);
 void attempts_add_pending(struct attempts *attempts, uint32_t slot, Craton__Role role, const struct pending_guess *guess);
 void attempts_counted(struct attempts *attempts, uint32_t slot, Craton__Role role, const struct id *request);
-
-/* Between the two, before that: the wrong guesses that the directory has not counted (those it has counted since are dropped from the list). */
-unsigned attempts_uncounted(struct attempts *attempts, struct directory *directory, uint32_t slot, Craton__Role role);
-/* A wrong guess whose event, under this request id, may or may not be committed one day. */
-void attempts_remember(struct attempts *attempts, uint32_t slot, Craton__Role role, const struct id *request);
-void attempts_forget(struct attempts *attempts, uint32_t slot, Craton__Role role);

@@ -45,7 +45,6 @@ static enum err count(const struct guess *guess, const struct pending_guess *pen
 	change.role = guess->role;
 	change.client = (ProtobufCBinaryData){ GUESSER_SIZE,
 		                               (uint8_t *)(uintptr_t)pending->client };
-	event.level = LOGINS_LEVEL;
 
 	enum err err = node_propose(guess->context->node, &pending->request, &event,
 	                            context_deadline_in(guess->context, MAJORITY_MS));
@@ -130,7 +129,6 @@ void guess_end(struct guess *guess)
 	change.slot = guess->slot;
 	change.role = guess->role;
 	change.client = (ProtobufCBinaryData){ GUESSER_SIZE, guess->client };
-	event.level = LOGINS_LEVEL;
 
 	deadline_ms deadline = context_deadline_in(guess->context, MAJORITY_MS);
 	if (node_propose(node, NULL, &event, deadline) != ERR_OK)

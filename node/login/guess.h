@@ -1,5 +1,5 @@
 /* Counts wrong PINs for each client in the directory, and locks out clients that guess
- * (store/slot/guesses.h). This applies once the cluster has reached LOGINS_LEVEL. The caller runs
+ * (store/slot/guesses.h). The caller runs
  * guess_begin and guess_failed between attempts_enter and attempts_leave, and guess_end
  * afterwards. */
 #pragma once

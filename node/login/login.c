@@ -2,16 +2,10 @@
 #include "common/base/log/log.h"
 #include "node/login/attempts.h"
 #include "node/login/guess.h"
-#include "node/propose.h"
-#include "node/request/ticket_keys.h"
+#include "node/request/ticket.h"
 #include "store/slot/pending_pin.h"
 #include <stdlib.h>
 #include <string.h>
-
-/* The longest wait of a login for a majority, even if its client's deadline is later. The wait is
- * limited because other logins to the slot wait behind it. */
-#define COUNT_MS 5000 /* to count a wrong PIN; this node remembers it until it is counted */
-#define CLEAR_MS 2000 /* to clear the count after a right PIN */
 
 static const struct pin_record *record_of(const struct slot_record *slot, Craton__Role role)
 {
@@ -61,84 +55,8 @@ static CK_RV check_in_token(struct context *context, const struct shown_pin *sho
 	return rv;
 }
 
-/* ---- Clusters below the format level LOGINS_LEVEL: all clients share one count of wrong PINs, and
- * a lockout does not expire. guess.h describes the counts from that level on. */
-
-/* Counts a wrong PIN before the reply is sent, and returns CKR_PIN_INCORRECT or CKR_PIN_LOCKED. If
- * no majority commits the failure, this node remembers it, and adds it to the cluster's count when
- * it decides on a lockout. */
-static CK_RV count_failure(struct context *context, const struct shown_pin *shown,
-                           const struct slot_record *slot)
-{
-	struct node *node = context->node;
-	Craton__LoginFailed change = CRATON__LOGIN_FAILED__INIT;
-	Craton__Event event = EVENT_OF(LOGIN_FAILED, login_failed, &change);
-	struct slot_record now;
-	struct id key;
-
-	CK_RV rv = login_guess_key(context, shown, slot, &key);
-	if (rv != CKR_OK)
-		return rv;
-
-	change.slot = slot->slot;
-	change.role = shown->role;
-	change.generation = slot->generation;
-	attempts_remember(node->attempts, slot->slot, shown->role, &key);
-	(void)node_propose(node, &key, &event, context_deadline_in(context, COUNT_MS));
-
-	unsigned uncounted = attempts_uncounted(node->attempts, node->directory, slot->slot,
-	                                        shown->role);
-	if (directory_slot(node->directory, slot->slot, &now) != ERR_OK)
-		return CKR_PIN_INCORRECT;
-	unsigned failures = record_of(&now, shown->role)->failures + uncounted;
-
-	count_one(&node->counters, COUNTER_LOGIN_FAILED);
-	log_warn("node", "login failed slot=%u role=%s client=%s origin=%s failures=%u", slot->slot,
-	         shown->role == CRATON__ROLE__ROLE_SO ? "so" : "user", context->client->name,
-	         context->client->origin, failures);
-	return failures >= LOGIN_FAILURES_MAX ? CKR_PIN_LOCKED : CKR_PIN_INCORRECT;
-}
-
-/* Resets the count of wrong PINs after a right PIN. A failure to commit that is ignored, so a right
- * PIN is accepted even without a majority. */
-static void clear_failures(struct context *context, const struct shown_pin *shown,
-                           const struct slot_record *slot)
-{
-	Craton__LoginSucceeded change = CRATON__LOGIN_SUCCEEDED__INIT;
-	Craton__Event event = EVENT_OF(LOGIN_SUCCEEDED, login_succeeded, &change);
-
-	attempts_forget(context->node->attempts, slot->slot, shown->role);
-	if (record_of(slot, shown->role)->failures == 0)
-		return;
-
-	change.slot = slot->slot;
-	change.role = shown->role;
-	change.generation = slot->generation;
-	(void)node_propose(context->node, NULL, &event, context_deadline_in(context, CLEAR_MS));
-}
-
-static CK_RV check_with_count_of_all(struct context *context, const struct shown_pin *shown,
-                                     const struct slot_record *slot)
-{
-	struct node *node = context->node;
-	const struct pin_record *record = record_of(slot, shown->role);
-	unsigned uncounted = attempts_uncounted(node->attempts, node->directory, slot->slot,
-	                                        shown->role);
-	if (record->failures + uncounted >= LOGIN_FAILURES_MAX)
-		return CKR_PIN_LOCKED;
-
-	CK_RV rv = check_in_token(context, shown, slot);
-	if (rv == CKR_PIN_INCORRECT)
-		return count_failure(context, shown, slot);
-	if (rv == CKR_OK)
-		clear_failures(context, shown, slot);
-	return context_check_rv(context, rv);
-}
-
-/* ---- Clusters from LOGINS_LEVEL on: each client has its own count of wrong PINs */
-
-static CK_RV check_with_count_of_client(struct context *context, const struct shown_pin *shown,
-                                        const struct slot_record *slot, struct guess *guess)
+static CK_RV check_and_count(struct context *context, const struct shown_pin *shown,
+                             const struct slot_record *slot, struct guess *guess)
 {
 	CK_RV rv = guess_begin(guess, context, slot->slot, shown->role);
 	if (rv != CKR_OK)
@@ -176,9 +94,7 @@ static CK_RV check(struct context *context, const struct shown_pin *shown, struc
 		return CKR_PIN_INCORRECT;
 	}
 
-	if (directory_level(node->directory) < LOGINS_LEVEL)
-		return check_with_count_of_all(context, shown, slot);
-	return check_with_count_of_client(context, shown, slot, guess);
+	return check_and_count(context, shown, slot, guess);
 }
 
 CK_RV login_check(struct context *context, const struct shown_pin *shown, struct slot_record *slot)
@@ -207,20 +123,17 @@ static void write_ticket(const struct context *context, const struct secret *key
                          struct ticket *ticket, uint8_t out[TICKET_SIZE])
 {
 	const struct client *client = context->client;
-	bool is_marked = directory_level(context->node->directory) >= ACCESS_LOSS_LEVEL;
 
 	/* A ticket is the client's proof of its login. A client that is logged in with this role
 	 * already, as after a change of PIN, gets back the ticket that it sent. A new ticket would
 	 * name the present client as the one that logged in, which may have been another. */
-	if (is_marked && context_has_role(context, ticket->role)) {
+	if (context_has_role(context, ticket->role)) {
 		memcpy(out, context->request->ticket.data, TICKET_SIZE);
 		return;
 	}
 
-	if (is_marked) {
-		ticket->index = client->slot_index;
-		ticket->mark = access_compute_mark(&client->identity, client->called);
-	}
+	ticket->index = client->slot_index;
+	ticket->mark = access_compute_mark(&client->identity, client->called);
 	ticket_make(key, &client->identity, ticket, out);
 }
 
@@ -230,7 +143,7 @@ CK_RV login_ticket(struct context *context, Craton__Role role, const struct slot
 	if (role == CRATON__ROLE__ROLE_SO)
 		ticket.logins = slot->so_logins;
 
-	const struct secret *key = ticket_keys_choose(context->node);
+	const struct secret *key = domain_ticket_key(context->node->domain);
 	if (!key)
 		return context_fail(
 			context, CRATON__FAULT__FAULT_NOT_SERVING,

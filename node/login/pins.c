@@ -2,29 +2,6 @@
 #include "node/login/login.h"
 #include "node/request/audit.h"
 
-/* Keeps C_InitToken from giving a slot the label of another slot. This does nothing once the
- * cluster's format version is LABELS_LEVEL or higher, because the check is then made when the log
- * entry is applied (store/apply/slots.c). */
-static CK_RV check_label(struct context *context, const struct slot_record *slot,
-                         Craton__TokenInitialised *change)
-{
-	struct directory *directory = context->node->directory;
-	bool is_taken = false;
-	enum err err = directory_level(directory) < LABELS_LEVEL
-	                       ? directory_find_label(directory, slot->slot, change->label,
-	                                              &is_taken)
-	                       : ERR_OK;
-	if (err != ERR_OK || !is_taken)
-		return context_fail_err(context, err, "reading the slots");
-
-	/* A slot that shares its label with another one already may keep it. */
-	if (!slot_label_equal(slot->label, change->label))
-		return CKR_ARGUMENTS_BAD;
-	/* The cast is safe: protobuf-c's strings are not const, but packing only reads them. */
-	change->label = (char *)(uintptr_t)slot->label;
-	return CKR_OK;
-}
-
 static CK_RV commit_token(struct context *context, const struct id *key,
                           const struct slot_record *slot, struct request_record *record)
 {
@@ -43,9 +20,7 @@ static CK_RV commit_token(struct context *context, const struct id *key,
 	change.label = body->label;
 	change.so_pin = &pin;
 	change.generation = slot->generation;
-	rv = check_label(context, slot, &change);
-	if (rv == CKR_OK)
-		rv = change_commit(context, key, &event, context->deadline, record);
+	rv = change_commit(context, key, &event, context->deadline, record);
 
 	pin_verifier_finish(&pin);
 	return rv;
@@ -127,8 +102,7 @@ static CK_RV set_pin(struct context *context, const struct slot_record *slot, Cr
 	Craton__PinVerifier pin;
 	Craton__Event event = EVENT_OF(PIN_SET, pin_set, &change);
 
-	change.by_administrator = by_so && context->request->body_case == BODY(SLOT_PIN) &&
-	                          directory_level(context->node->directory) >= APPROVALS_LEVEL;
+	change.by_administrator = by_so && context->request->body_case == BODY(SLOT_PIN);
 	about.generation = change.by_administrator ? slot->generation : 0;
 
 	CK_RV rv = pin_verifier_make(context->node->domain, &about, new_pin->data, new_pin->len,
@@ -165,10 +139,8 @@ static CK_RV prove_and_set_pin(struct context *context, struct shown_pin proof, 
 	                    : rv;
 }
 
-/* Replies to a change of PIN. A client that is logged in gets a ticket, the proof of its login, so
- * that it stays logged in. In a cluster whose format version is below LOGINS_LEVEL, the change has
- * invalidated the old ticket. In newer clusters it has not, but client libraries expect a ticket
- * there too. */
+/* Replies to a change of PIN. A client that is logged in gets its ticket back, the proof of its
+ * login, which the library expects in the reply. */
 static CK_RV answer_with_ticket(struct context *context)
 {
 	struct slot_record slot;
@@ -270,10 +242,7 @@ static CK_RV change_slot_pin(struct context *context, const Craton__SlotPin *bod
 	if (rv == CKR_OK)
 		rv = change_settle(context, &record);
 
-	return rv == CKR_OK ? reply_slot_pin(context,
-	                                     by_so || directory_level(context->node->directory) <
-	                                                      LOGINS_LEVEL)
-	                    : rv;
+	return rv == CKR_OK ? reply_slot_pin(context, by_so) : rv;
 }
 
 CK_RV answer_slot_pin(struct context *context)

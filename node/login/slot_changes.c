@@ -3,7 +3,6 @@
 #include "common/base/text/format.h"
 #include "node/login/login.h"
 #include "node/request/audit.h"
-#include "common/wire/access_list.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -48,13 +47,6 @@ static CK_RV make_verifiers(struct context *context, const char *serial, Craton_
 	return context_check_rv(context, rv);
 }
 
-/* Returns the cluster format version that a log entry with this access list needs, or 0 if any
- * version will do. The result is for Event.level. */
-static uint32_t get_list_level(char *const *names, size_t count)
-{
-	return access_list_names_rights(names, count) ? RIGHTS_LEVEL : 0;
-}
-
 /* Creates a slot, and builds the reply. The slot's id is assigned only when the log entry is
  * applied, but the PIN verifiers must be made before that. So they are bound to the slot's serial
  * number, which is chosen here and never changes. */
@@ -75,15 +67,12 @@ static CK_RV create_slot(struct context *context, const struct id *key)
 	change.user_pin = user.mac.len ? &user : NULL;
 	change.allowed = context->request->slot_create->allowed;
 	change.n_allowed = context->request->slot_create->n_allowed;
-	event.level = get_list_level(change.allowed, change.n_allowed);
 
 	/* A node with a second token serves keys that stay in their HSMs. A slot created there
 	 * refuses private and secret keys that the cluster would store itself. The log entry must
 	 * carry this flag, because the other nodes may not know of the second token yet when they
 	 * apply the entry. */
 	change.refuses_software_keys = context->node->config->resident.module != NULL;
-	if (change.refuses_software_keys)
-		event.level = RESIDENT_LEVEL;
 
 	if (rv == CKR_OK)
 		rv = change_commit(context, key, &event, context->deadline, &record);
@@ -92,8 +81,7 @@ static CK_RV create_slot(struct context *context, const struct id *key)
 	return rv == CKR_OK ? created_slot(context, &record) : rv;
 }
 
-/* Returns true if the access list is valid and the cluster supports it. Otherwise sets the error.
- */
+/* Returns true if the access list is valid. Otherwise sets the error. */
 static bool names_ok(struct context *context, char *const *names, size_t count)
 {
 	struct slot_access access;
@@ -108,12 +96,6 @@ static bool names_ok(struct context *context, char *const *names, size_t count)
 	else if (err != ERR_OK)
 		context_fail_err(context, err, "the list");
 
-	if (err == ERR_OK &&
-	    directory_level(context->node->directory) < get_list_level(names, count)) {
-		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
-		             "rights of clients need " UPGRADE_ADVICE);
-		return false;
-	}
 	return err == ERR_OK;
 }
 
@@ -129,14 +111,6 @@ CK_RV answer_slot_create(struct context *context)
 		return CKR_PIN_LEN_RANGE;
 	if (!names_ok(context, body->allowed, body->n_allowed))
 		return CKR_FUNCTION_FAILED;
-
-	/* With a second token, a new slot must refuse software keys. A cluster below the format
-	 * level RESIDENT_LEVEL cannot record that. */
-	if (context->node->config->resident.module &&
-	    directory_level(context->node->directory) < RESIDENT_LEVEL)
-		return context_fail(
-			context, CRATON__FAULT__FAULT_NOT_SERVING,
-			"this node has a second token, so new slots need " UPGRADE_ADVICE);
 
 	return change_is_known(context, &key, &record) ? created_slot(context, &record)
 	                                               : create_slot(context, &key);
@@ -171,10 +145,9 @@ CK_RV answer_slot_access(struct context *context)
 	change.slot = body->slot;
 	change.allowed = body->allowed;
 	change.n_allowed = body->n_allowed;
-	event.level = get_list_level(change.allowed, change.n_allowed);
 
 	struct own_users users;
-	access_add_own_users(&event, directory_level(context->node->directory), &users);
+	access_add_own_users(&event, &users);
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
 
@@ -241,21 +214,6 @@ void audit_slot_logout(struct audit *audit)
 CK_RV answer_slot_set(struct context *context)
 {
 	Craton__Event event = EVENT_OF(SLOT_SET, slot_set, context->request->slot_set);
-	if (directory_level(context->node->directory) < QUOTA_LEVEL)
-		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
-		                    "limits of slots need " UPGRADE_ADVICE);
-
-	event.level = event.slot_set->sets_refuses_software_keys ? RESIDENT_LEVEL : QUOTA_LEVEL;
-	if (directory_level(context->node->directory) < event.level)
-		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
-		                    "--software-keys needs " UPGRADE_ADVICE);
-
-	if (event.slot_set->sets_refuses_copying) {
-		event.level = COPYING_LEVEL;
-		if (directory_level(context->node->directory) < COPYING_LEVEL)
-			return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
-			                    "--copying-mechanisms needs " UPGRADE_ADVICE);
-	}
 
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }

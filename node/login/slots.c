@@ -22,16 +22,8 @@ struct pin_flags {
 static enum err state_of_pin(struct context *context, const struct slot_record *slot,
                              Craton__Role role, bool of_all, struct guess_state *out)
 {
-	const struct pin_record *pin = role == CRATON__ROLE__ROLE_SO ? &slot->so : &slot->user;
 	struct node *node = context->node;
 	struct guesses guesses;
-
-	if (directory_level(node->directory) < LOGINS_LEVEL) {
-		*out = (struct guess_state){ .failures = pin->failures,
-			                     .is_final = pin->failures + 1 == LOGIN_FAILURES_MAX,
-			                     .is_locked = PIN_LOCKED(pin) };
-		return ERR_OK;
-	}
 
 	if (!of_all)
 		return guess_state(node, &context->client->identity, slot->slot, role, out);

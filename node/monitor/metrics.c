@@ -359,14 +359,11 @@ static void write_directory(struct exposition *to, const struct overview *overvi
 	write_gauge(to, "destroyed_objects", (int64_t)overview->status->grace->objects,
 	            "Destroyed objects that can be undeleted.");
 
-	if (overview->status->level >= BACKUP_LEVEL)
-		write_gauge(to, "backup_timestamp_seconds", overview->status->backup_ms / 1000,
-		            "When the cluster's last complete backup was taken; 0: never.");
-	if (overview->status->level >= BACKUP_MARK_LEVEL)
-		write_gauge(to, "backup_lag_seconds",
-		            status_measure_backup_lag_ms(overview->status, overview->view.wall_ms) /
-		                    1000,
-		            "Age of the oldest change that is in no backup; 0: none.");
+	write_gauge(to, "backup_timestamp_seconds", overview->status->backup_ms / 1000,
+	            "When the cluster's last complete backup was taken; 0: never.");
+	write_gauge(to, "backup_lag_seconds",
+	            status_measure_backup_lag_ms(overview->status, overview->view.wall_ms) / 1000,
+	            "Age of the oldest change that is in no backup; 0: none.");
 	write_gauge(to, "backup_needed", !standalone_needs_no_backup(&overview->view),
 	            "0 on a standalone server that stores only the records of resident keys.");
 }

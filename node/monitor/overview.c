@@ -135,8 +135,8 @@ static void exchange_vitals(struct sampler *sampler)
 
 	node_measure_vitals(node, &consensus, &vitals);
 	add_load(sampler, &vitals);
-	if (directory_level(node->directory) >= VITALS_LEVEL &&
-	    (report.size = vitals_pack(&vitals, report.data)))
+	report.size = vitals_pack(&vitals, report.data);
+	if (report.size)
 		consensus_publish_report(node->consensus, &report);
 }
 

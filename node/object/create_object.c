@@ -99,7 +99,7 @@ static CK_RV copy(struct creation *creation, const Craton__Object *original,
 		rv = derive_guard_apply_change(context, original, &attributes);
 	if (rv == CKR_OK)
 		rv = object_check_key_info(&view, wanted, &attributes);
-	if (rv == CKR_OK && directory_level(context->node->directory) >= COPY_SOURCE_LEVEL)
+	if (rv == CKR_OK)
 		rv = attribute_list_rv(usage_set_copy_source(&attributes, original));
 	if (rv == CKR_OK)
 		rv = rules_take_secret(&attributes, &secret);

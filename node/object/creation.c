@@ -182,10 +182,7 @@ CK_RV creation_add(struct creation *creation, const struct id *id,
 	creation->objects[creation->count++] = object;
 	object->defers_check_value = deferred_check_is_allowed(creation->context, object);
 
-	struct attribute_list view = object_list(object);
-	CK_RV rv = period_check_level(creation->context, &view);
-	if (rv == CKR_OK)
-		rv = period_check_new_version(creation->context, object);
+	CK_RV rv = period_check_new_version(creation->context, object);
 	if (rv == CKR_OK && creation->refuses_software_keys && is_stored_key(object))
 		rv = refuse_software_key(creation->context);
 	return rv == CKR_OK ? check_kind(creation->context, object) : rv;
@@ -248,7 +245,6 @@ static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *cha
 	Craton__Event event = EVENT_OF(OBJECT_CREATED, object_created,
 	                               (Craton__ObjectCreated *)(uintptr_t)change);
 	struct request_record record;
-	event.level = object_get_level(context, creation->objects[0]);
 	created->is_quick_leader = clock_us() - creation->begun_us < QUICK_US &&
 	                           consensus_leads(context->node->consensus);
 
@@ -396,28 +392,9 @@ static CK_RV find_earlier(struct creation *creation, size_t count, bool *is_done
 	return CKR_OK;
 }
 
-/* Returns the format level that the KMIP attributes of a template need, or 0 if it has none. */
-static uint32_t get_kmip_level(const struct attribute_list *wanted)
-{
-	const Craton__Attribute *record = attribute_list_get(wanted, CKA_CRATON_KMIP);
-	struct kmip_head head;
-
-	bool is_extended = record && kmip_head_parse(attribute_bytes(record), &head) &&
-	                   head.is_extended;
-	if (is_extended || attribute_list_get(wanted, CKA_CRATON_KMIP_ID))
-		return KMIP_EXTENDED_LEVEL;
-	return record ? KMIP_LEVEL : 0;
-}
-
 static CK_RV make_usable(struct creation *creation, creation_step *make_objects)
 {
-	CK_RV rv = CKR_OK;
-	for (size_t i = 0; rv == CKR_OK && i < COUNT(creation->templates); i++)
-		rv = object_require_level(creation->context,
-		                          get_kmip_level(&creation->templates[i]));
-
-	if (rv == CKR_OK)
-		rv = make_objects(creation);
+	CK_RV rv = make_objects(creation);
 	for (size_t i = 0; rv == CKR_OK && i < creation->count; i++)
 		rv = check_usable(creation->context, creation->objects[i]);
 	return rv;

@@ -6,9 +6,7 @@
 
 bool deferred_check_is_allowed(const struct context *context, const Craton__Object *object)
 {
-	return context->request->knows_deferred_check && object_class(object) == CKO_SECRET_KEY &&
-	       !object_flag(object, CKA_TOKEN, true) &&
-	       domain_cluster_level(context->node->domain) >= DEFERRED_CHECK_LEVEL &&
+	return object_class(object) == CKO_SECRET_KEY && !object_flag(object, CKA_TOKEN, true) &&
 	       !proofs_are_tokens_unlike(context->node);
 }
 

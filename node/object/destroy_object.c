@@ -18,8 +18,7 @@ static CK_RV require_revision(struct context *context, const struct found_object
 		return kmip_needs_revision_to_destroy(&view) ? CKR_ACTION_PROHIBITED : CKR_OK;
 
 	event->object_destroyed->version = found->version;
-	event->level = object_get_level(context, found->object);
-	return event->level && kmip_head_of_object(&view, &head) && head.revision == revision
+	return kmip_head_of_object(&view, &head) && head.revision == revision
 	               ? CKR_OK
 	               : CKR_ATTRIBUTE_VALUE_INVALID;
 }

@@ -41,9 +41,6 @@ static enum err read_kept_objects(const struct context *context, struct names_pa
 
 static enum err read_trail(const struct context *context, struct names_page *page)
 {
-	if (directory_level(context->node->directory) < AUDIT_LEVEL)
-		return ERR_OK;
-
 	Craton__AuditFilter filter = CRATON__AUDIT_FILTER__INIT;
 	filter.slot = context->request->slot;
 	filter.action = wire_text("object.destroy");

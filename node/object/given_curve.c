@@ -34,14 +34,6 @@ CK_RV creation_keep_given_curve(struct creation *creation)
 	if (!given || !given->value.len)
 		return CKR_OK;
 
-	/* If the application has named the curve in a form that PKCS#11 does not define, that form
-	 * is stored only once the cluster's format level has reached GIVEN_CURVE_LEVEL. Older nodes
-	 * pass some stored forms straight to their token, which knows only the standard ones. */
-	bool is_standard =
-		curve_is_standard_form((struct bytes){ given->value.data, given->value.len });
-	if (!is_standard && directory_level(creation->context->node->directory) < GIVEN_CURVE_LEVEL)
-		return CKR_OK;
-
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; rv == CKR_OK && i < creation->count; i++)
 		if (has_other_form(creation->objects[i], given))

@@ -28,43 +28,6 @@ void object_destroy(Craton__Object *object)
 	craton__object__free_unpacked(object, NULL);
 }
 
-uint32_t object_get_level(const struct context *context, const Craton__Object *object)
-{
-	struct attribute_list view = object_list(object);
-	struct kmip_head head;
-	/* Nodes set CKA_CRATON_GAINED_DERIVE only once the cluster's format level has reached
-	 * COPYING_LEVEL. Below that level the attribute means nothing: an application may have used
-	 * the same attribute number on a key of a vendor's type. */
-	if (object_get(object, CKA_CRATON_GAINED_DERIVE) &&
-	    directory_level(context->node->directory) >= COPYING_LEVEL)
-		return COPYING_LEVEL;
-	if (key_refuses_rotation(&view))
-		return ROTATION_MARK_LEVEL;
-	if (key_period_is_stored(&view))
-		return PERIOD_LEVEL;
-	if (!object_get(object, CKA_CRATON_KMIP))
-		return 0;
-
-	if (kmip_head_of_object(&view, &head) && head.is_extended)
-		return KMIP_EXTENDED_LEVEL;
-	return directory_level(context->node->directory) >= KMIP_LEVEL ? KMIP_LEVEL : 0;
-}
-
-/* Returns CKR_ATTRIBUTE_TYPE_INVALID if the cluster's format level is below `level`. The node
- * catches up before it refuses, because the level may have been raised by a log entry that this
- * node has not applied yet. */
-CK_RV object_require_level(struct context *context, uint32_t level)
-{
-	struct directory *directory = context->node->directory;
-	if (!level || directory_level(directory) >= level)
-		return CKR_OK;
-
-	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(context->node));
-	if (err != ERR_OK)
-		return context_fail_err(context, err, "reading the cluster's level");
-	return directory_level(directory) < level ? CKR_ATTRIBUTE_TYPE_INVALID : CKR_OK;
-}
-
 CK_RV object_template(struct attribute_list *out, Craton__Attribute *const *items, size_t count)
 {
 	switch (attribute_list_copy(out, items, count)) {

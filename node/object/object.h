@@ -19,16 +19,6 @@ Craton__Object *object_create(uint32_t slot, const struct id *id,
 /* Frees the object's memory. Does not remove it from the directory or the token. Accepts NULL. */
 void object_destroy(Craton__Object *object);
 
-/* Returns the format level that a node must know to apply an event which stores `object`, for
- * Event.level. It is COPYING_LEVEL for a key with CKA_CRATON_GAINED_DERIVE in a cluster of that
- * level, ROTATION_MARK_LEVEL for a key that refuses rotation, PERIOD_LEVEL for a key with a period,
- * KMIP_EXTENDED_LEVEL for an object with an extended KMIP record, KMIP_LEVEL for another KMIP
- * object in a cluster of that level, and otherwise 0. */
-uint32_t object_get_level(const struct context *context, const Craton__Object *object);
-
-/* Returns CKR_ATTRIBUTE_TYPE_INVALID if the cluster is below `level`, which an attribute needs. */
-CK_RV object_require_level(struct context *context, uint32_t level);
-
 /* Checks the `count` attributes of a template in a request, and copies them to `out`, sorted. The
  * caller frees `out` with attribute_list_finish. Returns CKR_ATTRIBUTE_VALUE_INVALID,
  * CKR_TEMPLATE_INCONSISTENT or CKR_HOST_MEMORY on failure. */

@@ -73,8 +73,6 @@ static CK_RV changed_object(struct context *context, const struct found_object *
 	if (rv == CKR_OK)
 		rv = derive_guard_apply_change(context, found->object, &attributes);
 	if (rv == CKR_OK)
-		rv = period_check_level(context, &attributes);
-	if (rv == CKR_OK)
 		rv = period_inherit(context, found->object, changes, &attributes);
 	if (rv == CKR_OK && object_is_resident(found->object))
 		rv = check_resident_uses(found->object, &attributes);
@@ -139,7 +137,6 @@ static CK_RV store_change(struct context *context, const struct id *key, Craton_
 	Craton__Event event = EVENT_OF(OBJECT_UPDATED, object_updated, &change);
 	change.object = object;
 	change.version = before->version;
-	event.level = object_get_level(context, object);
 
 	return growth_commit(
 		context, key, &event,

@@ -1,15 +1,6 @@
 #include "node/object/period.h"
 #include "store/object/master_keys.h"
 
-CK_RV period_check_level(struct context *context, const struct attribute_list *object)
-{
-	if (key_refuses_rotation(object))
-		return object_require_level(context, ROTATION_MARK_LEVEL);
-	if (!key_period_is_stored(object))
-		return CKR_OK;
-	return object_require_level(context, PERIOD_LEVEL);
-}
-
 CK_RV period_check_new_version(struct context *context, const Craton__Object *version)
 {
 	bool is_refused = false;
@@ -24,7 +15,7 @@ CK_RV period_inherit(struct context *context, const Craton__Object *before,
 {
 	struct directory *directory = context->node->directory;
 	struct attribute_list view = object_list(before);
-	if (directory_level(directory) < PERIOD_LEVEL || !master_is_switched_on(&view, after) ||
+	if (!master_is_switched_on(&view, after) ||
 	    attribute_list_get(changes, CKA_CRATON_ROTATE_AFTER))
 		return CKR_OK;
 

@@ -3,9 +3,6 @@
 #include "common/cryptoki/key/key_period.h"
 #include "node/object/object.h"
 
-/* Returns CKR_ATTRIBUTE_TYPE_INVALID if `object` has a period before the version gate is open. */
-CK_RV period_check_level(struct context *context, const struct attribute_list *object);
-
 /* Returns CKR_ACTION_PROHIBITED if `version` is an unused version of a master key that is never to
  * be rotated. The check stops a rotation by a program of any release. */
 CK_RV period_check_new_version(struct context *context, const Craton__Object *version);

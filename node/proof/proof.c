@@ -238,9 +238,7 @@ static enum err prove(struct proofs *proofs, const struct proof_view *view,
  * record in the directory has changed. */
 static void note_other_domains(struct proofs *proofs)
 {
-	unsigned count = 0;
-	if (directory_level(proofs->node->directory) >= OTHER_DOMAINS_LEVEL)
-		count = domain_count_others(proofs->node->domain);
+	unsigned count = domain_count_others(proofs->node->domain);
 
 	if (count != proofs->other_domains)
 		memset(proofs->seen, 0, sizeof proofs->seen);
@@ -293,8 +291,7 @@ static int64_t take_turn(void *context)
 	set_flag(proofs, &proofs->is_at_work, true);
 	uint64_t wakes = atomic_load(&proofs->wakes);
 	bool is_due = !is_told_to_stop(proofs) && health_token_identity(node->health) &&
-	              node_token_state(node) == NODE_SERVING &&
-	              directory_level(node->directory) >= PROOF_LEVEL;
+	              node_token_state(node) == NODE_SERVING && !node->is_below_floor;
 	if (is_due && look(proofs) != ERR_OK)
 		next_ms = RETRY_MS;
 	else if (is_due)
@@ -355,8 +352,6 @@ static bool is_judgement_current(const struct proofs *proofs)
 static enum err read_records(const struct node *node, struct proof_view **out)
 {
 	*out = NULL;
-	if (directory_level(node->directory) < PROOF_LEVEL)
-		return ERR_OK;
 
 	enum err err = proof_view_read(node->directory, domain_id(node->domain), out);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;

@@ -98,8 +98,7 @@ static enum err pack_record(const struct proofs *proofs, const uint8_t identity[
 	record.mechanisms = mechanisms;
 	record.has_pair = domain_has_pair(node->domain);
 	record.other_domains = proofs->other_domains;
-	record.is_hardware = directory_level(node->directory) >= HARDWARE_LEVEL &&
-	                     token_is_hardware(node->token);
+	record.is_hardware = token_is_hardware(node->token);
 	record.n_mechanisms = capabilities->count;
 
 	buf_reset(out);

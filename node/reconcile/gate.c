@@ -42,7 +42,7 @@ void program_read(struct directory *directory, uint64_t id, struct announced_pro
 	if (!read_text(directory, setting_name_member(SETTING_PROGRAM, id).text, text) ||
 	    !program_parse(text, program))
 		*program = (struct announced_program){ .level = LEVEL_FIRST,
-			                               .version = PROGRAM_VERSION_FIRST };
+			                               .version = PROGRAM_VERSION_OLDER };
 }
 
 void program_of(struct node *node, uint64_t id, struct announced_program *program)
@@ -88,11 +88,22 @@ enum err gate_look(struct node *node, struct gate_view *view)
 	return ERR_OK;
 }
 
-static enum err open_gate(struct node *node)
+static enum err open_gate(struct node *node, uint32_t level)
 {
 	char text[TEXT_SIZE];
-	snprintf(text, sizeof text, "%u", LEVEL_KNOWN);
-	return write_text(node, SETTING_LEVEL, text, LEVEL_KNOWN);
+	snprintf(text, sizeof text, "%u", level);
+	return write_text(node, SETTING_LEVEL, text, level);
+}
+
+/* Any node may propose this, so a leader of the previous release need not. The directory ignores a
+ * level that is not above its own. */
+enum err gate_open_to_floor(struct node *node)
+{
+	uint64_t index;
+	enum err err = consensus_barrier(node->consensus, deadline_in(PROPOSAL_MS), &index);
+	if (err != ERR_OK || !node->is_below_floor)
+		return err;
+	return open_gate(node, LEVEL_FLOOR);
 }
 
 /* Does the leader's part in an upgrade. If a node runs an older release than it has announced,
@@ -112,7 +123,7 @@ static enum err lead(struct node *node)
 		return announce(node, next.node->id, next.node->greeted,
 		                gate_node_version(next.node));
 	}
-	return next.step == GATE_OPENS ? open_gate(node) : ERR_OK;
+	return next.step == GATE_OPENS ? open_gate(node, LEVEL_KNOWN) : ERR_OK;
 }
 
 /* Returns true if the cluster's format level has yet to be raised and the node's announcement of
@@ -146,7 +157,9 @@ static enum err announce_ourselves(struct node *node)
 
 static enum err take_steps(struct node *node)
 {
-	enum err err = is_announced(node) ? ERR_OK : announce_ourselves(node);
+	enum err err = node->is_below_floor ? gate_open_to_floor(node) : ERR_OK;
+	if (err == ERR_OK && !is_announced(node))
+		err = announce_ourselves(node);
 	if (err != ERR_OK || directory_level(node->directory) >= LEVEL_KNOWN || !node_leads(node))
 		return err;
 	return lead(node);

@@ -8,7 +8,10 @@
  * opens in any of these cases:
  * - An administrator runs `craton cluster upgrade`.
  * - The last announcement is a day old. Until then a node can go back to its older program.
- * - The cluster was founded at the new level, so it has never run an older program. */
+ * - The cluster was founded at the new level, so it has never run an older program.
+ *
+ * A cluster below LEVEL_FLOOR is new, or comes from an older release. It opens to the floor as soon
+ * as it has a majority, because no node serves below it. Every peer knows that level. */
 #pragma once
 #include "raft/consensus.h"
 #include "store/level.h"
@@ -21,9 +24,8 @@ struct node;
 
 #define PROGRAM_VERSION_MAX 31
 
-/* The version that is assumed for a node without an announcement, because release 0.1.0 does not
- * announce itself. */
-#define PROGRAM_VERSION_FIRST "0.1.0"
+/* The version of a node that has made no announcement, or has gone back since it made one. */
+#define PROGRAM_VERSION_OLDER "older"
 
 /* The release of cratond that a node runs, as the node has announced it in the directory. */
 struct announced_program {
@@ -91,7 +93,7 @@ struct gate_next {
 };
 
 /* Returns the version of cratond that `node` runs. That is the version which it has announced,
- * unless it has since connected with an older program. The result is then "0.1.0" or "older". */
+ * unless it has since connected with an older program. The result is then PROGRAM_VERSION_OLDER. */
 const char *gate_node_version(const struct gate_node *node);
 
 /* Returns the next step towards opening the version gate. The function is pure. */
@@ -102,15 +104,19 @@ struct gate_next gate_next(const struct gate_view *view);
 bool program_parse(const char *text, struct announced_program *program);
 
 /* Reads from the directory which program the node `id` has announced. If that node has no valid
- * announcement, the result describes release 0.1.0. */
+ * announcement, the result has LEVEL_FIRST and PROGRAM_VERSION_OLDER. */
 void program_read(struct directory *directory, uint64_t id, struct announced_program *program);
 
 /* Calls program_read with the directory of a running node. */
 void program_of(struct node *node, uint64_t id, struct announced_program *program);
 
-/* Announces this node's program if necessary. On the leader, also corrects outdated announcements
- * and opens the version gate when that is due. The reconciler's thread calls this. Returns the
- * number of milliseconds until it should be called again. */
+/* Raises the cluster's level to LEVEL_FLOOR, unless catching up shows that it is there already.
+ * Fails without a majority. */
+enum err gate_open_to_floor(struct node *node);
+
+/* Opens the gate to the floor, and announces this node's program, if necessary. On the leader, also
+ * corrects outdated announcements and opens the version gate when that is due. The reconciler's
+ * thread calls this. Returns the number of milliseconds until it should be called again. */
 int64_t gate_take_turn(struct node *node);
 
 /* Fills `view` from the directory and the present Raft configuration, with `is_asked` false.

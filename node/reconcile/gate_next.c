@@ -25,9 +25,7 @@ static bool has_gone_back(const struct gate_node *node)
 
 const char *gate_node_version(const struct gate_node *node)
 {
-	if (!has_gone_back(node))
-		return node->program.version;
-	return node->greeted == LEVEL_FIRST ? PROGRAM_VERSION_FIRST : "older";
+	return has_gone_back(node) ? PROGRAM_VERSION_OLDER : node->program.version;
 }
 
 static int64_t last_announcement(const struct gate_view *view)

@@ -303,8 +303,6 @@ int64_t membership_take_turn(struct membership_task *membership)
 {
 	struct membership_state state;
 	struct membership_next next;
-	if (directory_level(membership->node->directory) < MEMBERS_LEVEL)
-		return LOOK_SETTLED_MS;
 	if (decide(membership, &state, &next) != ERR_OK)
 		return RETRY_MS;
 

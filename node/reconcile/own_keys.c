@@ -29,7 +29,7 @@ static bool are_forms_equal(const struct key_forms *a, const struct key_forms *b
 static bool find_unpublished(struct node *node, struct member_keys *own)
 {
 	struct member_keys published;
-	if (directory_level(node->directory) < ROUTINE_RENEWAL_LEVEL || !read_own_keys(node, own))
+	if (node->is_below_floor || !read_own_keys(node, own))
 		return false;
 	if (member_keys_read(node->directory, (uint64_t)node->config->id, &published) != ERR_OK)
 		return true;

@@ -8,7 +8,7 @@
 int64_t own_keys_take_turn(struct node *node);
 
 /* Publishes the keys now if the record differs. Blocks for a few seconds at most, and leaves a
- * failure to the reconciler. Does nothing below ROUTINE_RENEWAL_LEVEL. */
+ * failure to the reconciler. Does nothing below the floor. */
 void own_keys_publish(struct node *node);
 
 /* Deletes the key that waits for a certificate if it is revoked, because every renewal would fail

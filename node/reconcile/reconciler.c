@@ -32,7 +32,6 @@ static enum err propose_tick(struct node *node)
 {
 	Craton__Tick tick = CRATON__TICK__INIT;
 	Craton__Event event = EVENT_OF(TICK, tick, &tick);
-	event.level = RETENTION_LEVEL;
 	return node_propose(node, NULL, &event, deadline_in(PROPOSAL_MS));
 }
 
@@ -42,8 +41,7 @@ static int64_t tick_take_turn(struct node *node)
 {
 	struct retention_time last;
 	int64_t due_ms;
-	if (directory_level(node->directory) < RETENTION_LEVEL || !node_leads(node) ||
-	    directory_retention(node->directory, &last, &due_ms) != ERR_OK)
+	if (!node_leads(node) || directory_retention(node->directory, &last, &due_ms) != ERR_OK)
 		return LOOK_MS;
 
 	int64_t pause_ms = tick_next(last, due_ms, clock_wall_ms());
@@ -58,8 +56,8 @@ static int64_t get_shorter(int64_t a_ms, int64_t b_ms)
 }
 
 /* Runs each of the reconciler's tasks once, and returns the milliseconds until the next turn. Each
- * task runs even if another has failed. A node that cannot found its cluster may still have to move
- * a member, or to stop because it was removed. */
+ * task runs even if another has failed, once the cluster has reached the floor. A node that cannot
+ * found its cluster may still have to move a member, or to stop because it was removed. */
 int64_t reconciler_take_turn(void *context)
 {
 	struct node *node = context;
@@ -67,6 +65,9 @@ int64_t reconciler_take_turn(void *context)
 		node->is_founded = founding_take_turn(node);
 
 	int64_t pause_ms = gate_take_turn(node);
+	if (node->is_below_floor)
+		return FOUNDING_RETRY_MS;
+
 	pause_ms = get_shorter(pause_ms, membership_take_turn(node->membership));
 	pause_ms = get_shorter(pause_ms, own_keys_take_turn(node));
 	pause_ms = get_shorter(pause_ms, tick_take_turn(node));

@@ -39,7 +39,6 @@ CK_RV approval_take(struct context *context, const char *words, bool is_for_each
 	act.words = (char *)(uintptr_t)words; /* packing only reads the text */
 	act.is_for_each_node = is_for_each_node;
 	act.spare = spare;
-	event.level = APPROVALS_LEVEL;
 
 	CK_RV rv = change_commit(context, &key, &event, context->deadline, &record);
 	if (rv != CKR_OK)

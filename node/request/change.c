@@ -124,23 +124,17 @@ CK_RV change_after_all(struct context *context, const struct id *key, CK_RV rv,
 	return CKR_OK;
 }
 
-/* Fills `actor` from the client's certificate. Returns the format level that an event with this
- * actor needs. */
-static uint32_t describe_actor(const struct context *context, Craton__CertificateInfo *actor)
+/* Fills `actor` from the client's certificate. */
+static void describe_actor(const struct context *context, Craton__CertificateInfo *actor)
 {
-	bool has_forms = directory_level(context->node->directory) >= KEY_FORMS_LEVEL;
 	*actor = certificate_summary_message(&context->client->certificate->summary);
 	actor->serial.len = 0;
 	actor->expires_ms = 0;
 
-	if (!has_forms)
-		actor->forms.len = 0;
 	/* `forms` has a hash for each encoding of the public key. The first is the canonical one.
 	 */
 	if (actor->forms.len)
 		actor->key.data = actor->forms.data;
-
-	return has_forms ? KEY_FORMS_LEVEL : CERTIFICATES_LEVEL;
 }
 
 /* Names the client in the event, so that the client's rights in the slot are checked again when the
@@ -150,13 +144,11 @@ static uint32_t describe_actor(const struct context *context, Craton__Certificat
 static void name_slot_client(struct context *context, Craton__Event *event)
 {
 	if (!(request_type(context->request)->needs & NEEDS_SLOT) ||
-	    context->client->may_administer ||
-	    directory_level(context->node->directory) < RIGHTS_LEVEL)
+	    context->client->may_administer)
 		return;
 
 	event->slot_client = context->client->called;
 	event->client_slot = context->request->slot;
-	event->level = event->level > RIGHTS_LEVEL ? event->level : RIGHTS_LEVEL;
 }
 
 /* Proposes `event` with `entry_id` as the log entry's request id, and reads the outcome of `key`.
@@ -169,25 +161,16 @@ static CK_RV commit_entry(struct context *context, const struct id *key, const s
 	Craton__Event dated = *event;
 	Craton__CertificateInfo actor;
 	struct request_source source;
-	uint32_t level = request_type(context->request)->level;
 	if (context->asker.read_only)
 		return CKR_SESSION_READ_ONLY;
 
 	name_slot_client(context, &dated);
 	dated.since = context->since;
-	dated.level = dated.level > level ? dated.level : level;
-
-	if (!dated.source &&
-	    (dated.level >= AUDIT_LEVEL || directory_level(node->directory) >= AUDIT_LEVEL)) {
+	if (!dated.source)
 		dated.source = source_describe(context, &source);
-		dated.level = dated.level > AUDIT_LEVEL ? dated.level : AUDIT_LEVEL;
-	}
-
-	if (context->client->certificate &&
-	    directory_level(node->directory) >= CERTIFICATES_LEVEL) {
-		uint32_t actor_level = describe_actor(context, &actor);
+	if (context->client->certificate) {
+		describe_actor(context, &actor);
 		dated.actor = &actor;
-		dated.level = dated.level > actor_level ? dated.level : actor_level;
 	}
 
 	enum err err = ERR_TIMEOUT;

@@ -94,11 +94,8 @@ bool credentials_slot(struct context *context);
 
 /* Checks the request's ticket, the proof of a login. Returns true if the request has no ticket.
  * Also returns true for a valid ticket, and then sets context->ticket and context->asker.role.
- * Otherwise sets FAULT_TICKET and returns false.
- *
- * `voids` is true for a change of PIN. In a cluster below LOGINS_LEVEL that change invalidates the
- * ticket with which it was made, so its retry is accepted with the outdated ticket. */
-bool credentials_ticket(struct context *context, bool voids);
+ * Otherwise sets FAULT_TICKET and returns false. */
+bool credentials_ticket(struct context *context);
 
 /* Counts and logs a refusal that an honest client does not cause, such as a forged ticket. The line
  * with `reason` is logged at most once for each connection, and at most once a second on the node.

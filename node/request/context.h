@@ -229,12 +229,6 @@ typedef void auditor(struct audit *audit);
 	auditor log_request;
 REQUEST_TABLE(DECLARE_REQUEST)
 
-/* The text that follows "this needs " in a complaint about a feature which is not available until
- * all nodes are upgraded and the version gate is open. */
-#define UPGRADE_ADVICE \
-	"a cluster upgrade that is not finished: upgrade every node, then run `craton cluster " \
-	"upgrade`"
-
 /* Sets reply->revoked_keys to the hashes of the node keys that the cluster has revoked, if there
  * are any. Returns false if memory runs out or the directory cannot be read. */
 bool reply_add_revoked_keys(struct node *node, Craton__Reply *reply);

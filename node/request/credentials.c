@@ -2,7 +2,7 @@
 #include "common/base/log/reminder.h"
 #include "node/access.h"
 #include "node/request/change.h"
-#include "node/request/ticket_keys.h"
+#include "node/request/ticket.h"
 #include "store/slot/ended_logins.h"
 #include <string.h>
 
@@ -89,30 +89,15 @@ bool credentials_slot(struct context *context)
 
 /* ---- The login ticket */
 
-/* Returns true if an earlier attempt of this very request has invalidated the login ticket, and the
- * slot has not changed since. That can happen to a request that changes a PIN. While the cluster's
- * format level is below LOGINS_LEVEL, such a change also ends the login of the client that makes
- * it. */
-static bool voided_it_itself(struct context *context, const struct ticket *ticket,
-                             const struct slot_record *slot)
-{
-	struct id key = change_key(ticket->slot, &context->request->request_id, 0);
-	struct request_record record;
-	return directory_level(context->node->directory) < LOGINS_LEVEL &&
-	       slot->generation == ticket->logins + 1 && change_is_known(context, &key, &record);
-}
-
 /* Returns false if the logins of the ticket's role have been ended since it was issued. */
-static bool is_current(struct context *context, const struct ticket *ticket, bool voids)
+static bool is_current(struct context *context, const struct ticket *ticket)
 {
 	struct slot_record slot;
 	if (directory_slot(context->node->directory, ticket->slot, &slot) != ERR_OK)
 		return false;
 
 	uint64_t logins = ticket->role == CRATON__ROLE__ROLE_SO ? slot.so_logins : slot.user_logins;
-	if (logins == ticket->logins)
-		return true;
-	return voids && voided_it_itself(context, ticket, &slot);
+	return logins == ticket->logins;
 }
 
 /* Returns true if the client is known to have kept its access to the slot, without a read of the
@@ -177,21 +162,22 @@ static void remember_ticket(struct client *client, const ProtobufCBinaryData *by
 /* Returns true if the request's login ticket is genuine and still valid, and decodes it into
  * `ticket`. A ticket that is forged, or was issued for another client or slot, is counted and
  * logged as a refusal. An outdated ticket is not, because that is normal for an honest client. */
-static bool is_good(struct context *context, bool voids, struct ticket *ticket)
+static bool is_good(struct context *context, struct ticket *ticket)
 {
 	const ProtobufCBinaryData *bytes = &context->request->ticket;
-	bool is_genuine = ticket_keys_verify(context->node, &context->client->identity, bytes,
-	                                     ticket);
+	const struct secret *key = domain_ticket_key(context->node->domain);
+	bool is_genuine = key && ticket_check(key, &context->client->identity, bytes->data,
+	                                      bytes->len, ticket) == ERR_OK;
 	if (!is_genuine || ticket->slot != context->request->slot) {
 		credentials_refused(context,
 		                    "the login ticket was not issued for this client and slot");
 		return false;
 	}
 
-	return is_current(context, ticket, voids) && check_kept_access(context, ticket);
+	return is_current(context, ticket) && check_kept_access(context, ticket);
 }
 
-bool credentials_ticket(struct context *context, bool voids)
+bool credentials_ticket(struct context *context)
 {
 	struct client *client = context->client;
 	const ProtobufCBinaryData *bytes = &context->request->ticket;
@@ -206,13 +192,12 @@ bool credentials_ticket(struct context *context, bool voids)
 		ticket = client->ticket;
 	} else {
 		client->has_ticket = false;
-		if (!is_good(context, voids, &ticket)) {
+		if (!is_good(context, &ticket)) {
 			context_fail(context, CRATON__FAULT__FAULT_TICKET,
 			             "the login is no longer valid; log in again");
 			return false;
 		}
-		if (!voids)
-			remember_ticket(client, bytes, &ticket, index);
+		remember_ticket(client, bytes, &ticket, index);
 	}
 
 	context->ticket = ticket;

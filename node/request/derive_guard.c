@@ -4,20 +4,18 @@
 #include "node/proof/proof_view.h"
 #include "node/rules/derivation.h"
 #include "store/object/find.h"
-#include "store/level.h"
 
 /* ---- The members' mechanisms */
 
 /* Tells whether any member's token has a derivation mechanism that copies bytes of its base key.
  * Returns COPYING_UNKNOWN if no such mechanism is found but some member has published no record of
- * its token. A missing record of the member with the id `excused` is ignored. Pass 0 to excuse no
- * member. */
-static Craton__CopyingOffer find_offer(const struct proof_view *view, uint64_t excused)
+ * its token. */
+static Craton__CopyingOffer find_offer(const struct proof_view *view)
 {
 	Craton__CopyingOffer offer = CRATON__COPYING_OFFER__COPYING_ABSENT;
 	for (size_t i = 0; i < view->count; i++) {
 		const Craton__TokenRecord *record = view->members[i].record;
-		if (!record && view->members[i].id != excused)
+		if (!record)
 			offer = CRATON__COPYING_OFFER__COPYING_UNKNOWN;
 
 		for (size_t n = 0; record && n < record->n_mechanisms; n++)
@@ -42,17 +40,6 @@ static enum err read_records(struct node *node, struct proof_view **view)
 
 	buf_finish(&domain);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
-/* Returns true if this node's token has a derivation mechanism that copies bytes of its base key.
- * It uses the capabilities that the node has found in the token itself, because the node's record
- * in the directory may be missing, or describe an earlier token. */
-static bool does_own_token_copy(const struct node *node)
-{
-	for (size_t i = 0; i < COPYING_MECHANISM_COUNT; i++)
-		if (capabilities_find(&node->capabilities, copying_mechanisms[i]))
-			return true;
-	return false;
 }
 
 /* ---- Requests of applications */
@@ -90,42 +77,6 @@ CK_RV derive_guard_check_use(struct context *context, const Craton__Object *key)
 	return CKR_KEY_FUNCTION_NOT_PERMITTED;
 }
 
-static CK_RV add_mark(struct attribute_list *key)
-{
-	return attribute_list_rv(attribute_list_set_bool(key, CKA_CRATON_GAINED_DERIVE, true));
-}
-
-/* Decides whether a key may gain CKA_DERIVE while the cluster's format level is below
- * COPYING_LEVEL. From that level on, such a key is marked with CKA_CRATON_GAINED_DERIVE, which
- * forbids derivations that copy its bytes. Nodes of older releases would ignore the mark. So the
- * key gains CKA_DERIVE without it, and only if no member's token has a mechanism for such
- * derivations. */
-static CK_RV gain_before_gate(struct context *context, struct attribute_list *key)
-{
-	struct node *node = context->node;
-	struct proof_view *view;
-	enum err err = read_records(node, &view);
-	if (err != ERR_OK)
-		return context_fail_err(context, err, "reading the members' mechanisms");
-
-	uint64_t self = (uint64_t)node->config->id;
-	bool may_others_copy = view &&
-	                       find_offer(view, self) != CRATON__COPYING_OFFER__COPYING_ABSENT;
-	proof_view_free(view);
-	if (!may_others_copy && !does_own_token_copy(node))
-		return CKR_OK;
-
-	/* Catch up before refusing, because the cluster may have raised its format level by now. */
-	err = context_catch_up(context, NODE_ELECTIONS_MS(node));
-	if (err != ERR_OK)
-		return context_fail_err(context, err, "reading the cluster's level");
-	if (directory_level(node->directory) >= COPYING_LEVEL)
-		return add_mark(key);
-
-	log_refusal(context, "a closed key gains CKA_DERIVE only after `craton cluster upgrade`");
-	return CKR_ATTRIBUTE_READ_ONLY;
-}
-
 CK_RV derive_guard_apply_change(struct context *context, const Craton__Object *before,
                                 struct attribute_list *after)
 {
@@ -137,9 +88,7 @@ CK_RV derive_guard_apply_change(struct context *context, const Craton__Object *b
 		return CKR_ATTRIBUTE_READ_ONLY;
 	}
 
-	if (directory_level(context->node->directory) < COPYING_LEVEL)
-		return gain_before_gate(context, after);
-	return add_mark(after);
+	return attribute_list_rv(attribute_list_set_bool(after, CKA_CRATON_GAINED_DERIVE, true));
 }
 
 /* ---- `craton checkup` */
@@ -148,7 +97,7 @@ enum err derive_guard_count_exposed(struct node *node, Craton__SlotListReply *li
 {
 	struct proof_view *view;
 	enum err err = read_records(node, &view);
-	list->copying = view ? find_offer(view, 0) : CRATON__COPYING_OFFER__COPYING_UNKNOWN;
+	list->copying = view ? find_offer(view) : CRATON__COPYING_OFFER__COPYING_UNKNOWN;
 	proof_view_free(view);
 	if (err != ERR_OK || list->copying != CRATON__COPYING_OFFER__COPYING_OFFERED)
 		return err;

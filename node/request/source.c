@@ -34,8 +34,7 @@ Craton__EventSource *source_describe(const struct context *context, struct reque
 	source->is_authenticated = client->may_administer ||
 	                           !context_has_role(context, CRATON__ROLE__ROLE_NONE);
 	source->is_local = client->identity.kind == IDENTITY_LOCAL_USER;
-	if (directory_level(context->node->directory) >= KMIP_CLAIM_LEVEL)
-		source->kmip_client = source_read_claim(context, out->kmip_client);
+	source->kmip_client = source_read_claim(context, out->kmip_client);
 
 	if (request_type(context->request)->creation)
 		describe_creation(context->request, out);

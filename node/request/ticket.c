@@ -1,7 +1,6 @@
 #include "node/request/ticket.h"
 #include "common/base/buf.h"
 #include "common/base/crypto/digest.h"
-#include "common/base/id.h"
 #include "store/slot/ended_logins.h"
 #include <assert.h>
 #include <string.h>
@@ -10,14 +9,6 @@
 #define TICKET_VERSION_MARKED 2
 #define BODY_SIZE (TICKET_SIZE - SHA256_SIZE)
 #define NAME_DIGEST_SIZE 16
-
-struct secret *ticket_key(const struct secret *cluster_secret)
-{
-	struct secret *key = secret_create(NULL, SHA256_SIZE);
-	if (key)
-		hkdf_sha256(cluster_secret->data, cluster_secret->size, NULL, 0, "craton ticket", key->data, key->size);
-	return key;
-}
 
 static void name_digest(const struct identity *client, uint8_t out[NAME_DIGEST_SIZE])
 {
@@ -35,23 +26,18 @@ void ticket_make(const struct secret *key, const struct identity *client, const 
                  uint8_t out[TICKET_SIZE])
 {
 	struct buf body;
-	struct id random = id_random();
 	uint8_t name[NAME_DIGEST_SIZE];
 
 	name_digest(client, name);
 	buf_init(&body, BODY_SIZE);
-	buf_add_u8(&body, ticket->index ? TICKET_VERSION_MARKED : TICKET_VERSION);
+	buf_add_u8(&body, TICKET_VERSION_MARKED);
 	buf_add_u8(&body, (uint8_t)ticket->role);
 	buf_add_u32(&body, ticket->slot);
 	buf_add_u64(&body, ticket->logins);
 	buf_add_u8(&body, (uint8_t)client->kind);
 	buf_add(&body, name, sizeof name);
-	if (ticket->index) {
-		buf_add_u64(&body, ticket->index);
-		buf_add_u64(&body, ticket->mark);
-	} else {
-		buf_add(&body, random.bytes, sizeof random.bytes);
-	}
+	buf_add_u64(&body, ticket->index);
+	buf_add_u64(&body, ticket->mark);
 	assert(!body.failed && body.size == BODY_SIZE);
 	memcpy(out, body.data, BODY_SIZE);
 	body_mac(key, out, out + BODY_SIZE);

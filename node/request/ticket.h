@@ -1,13 +1,13 @@
 /* A ticket is what a login gives: it says who logged in to which slot as what, and any node of
- * the cluster can check it: its HMAC key is the domain's, so it is good also after the cluster was restored with a new secret. Release 0.1.0
- * used a key that comes from the cluster's secret; ticket_keys.h says when that still counts.
+ * the cluster can check it: its HMAC key is the domain's, so it is good also after the cluster was restored with a new secret.
  *
  *	u8 version, u8 role, u32 slot, u64 logins, u8 kind and 16 bytes of the client's identity,
- *	16 random bytes, then 32 bytes of HMAC-SHA256 over them. Integers big endian.
+ *	u64 index, u64 mark, then 32 bytes of HMAC-SHA256 over them. Integers big endian.
  *
  * The identity is the start of the SHA-256 of the certificate's name, or of "uid:N". Raising the slot's count of logins revokes that role's tickets.
  *
- * From ACCESS_LOSS_LEVEL on the version is 2, and u64 index and u64 mark take the place of the random bytes. Libraries never look into a ticket. */
+ * The version is 2. A running application may hold one of version 1, with random bytes in place of index and mark, which the previous release issues
+ * until its cluster is upgraded. Libraries never look into a ticket. */
 #pragma once
 #include "common/base/secret.h"
 #include "common/messages/craton.pb-c.h"
@@ -23,8 +23,6 @@ struct ticket {
 	uint64_t mark;   /* the mark of the client's name (store/slot/ended_logins.h); for version 1, ticket_check derives it from the identity */
 };
 
-/* The key that comes from the cluster's secret; NULL without memory. */
-struct secret *ticket_key(const struct secret *cluster_secret);
 void ticket_make(const struct secret *key, const struct identity *client, const struct ticket *ticket,
                  uint8_t out[TICKET_SIZE]);
 /* ERR_REFUSED: forged, altered, or another client's. A certificate's ticket is good for the same certificate name, a

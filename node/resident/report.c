@@ -165,9 +165,6 @@ static bool append_offer(Craton__ResidentSetup *out, const struct node_offer *of
 
 static bool add_setup(struct residents *residents, Craton__Holdings *out)
 {
-	if (directory_level(residents->node->directory) < LAYOUT_LEVEL)
-		return true;
-
 	Craton__ResidentSetup *setup = message_create(&craton__resident_setup__descriptor);
 	out->setup = setup;
 	if (!setup || (residents->second && !name_second_token(residents, setup)))

@@ -94,8 +94,7 @@ static enum err publish_holdings(struct residents *residents, const struct buf *
  * which ones the node holds. Returns false if work is left. */
 static bool follow_directory(struct residents *residents, deadline_ms deadline)
 {
-	if (directory_level(residents->node->directory) < RESIDENT_LEVEL ||
-	    !atomic_exchange(&residents->is_binding_due, false))
+	if (residents->node->is_below_floor || !atomic_exchange(&residents->is_binding_due, false))
 		return true;
 
 	struct buf held, holdings;

@@ -105,6 +105,15 @@ static bool may_ask(struct context *context, unsigned needs)
 	if (context->node->config->is_witness && !check_witness(context, needs))
 		return false;
 
+	/* Below the floor, a node answers only the requests about itself, such as for its status.
+	 */
+	if (context->node->is_below_floor &&
+	    (needs & (CATCHES_UP | NEEDS_REQUEST | NEEDS_SERVING))) {
+		context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "this node %s",
+		             node_explain_floor(context->node));
+		return false;
+	}
+
 	if ((needs & NEEDS_SERVING) && state != NODE_SERVING) {
 		context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "%s",
 		             node_state_name(state));
@@ -133,14 +142,6 @@ static bool check_certificate(struct context *context)
 	return !rejection;
 }
 
-static bool check_level(struct context *context, uint32_t level)
-{
-	if (directory_level(context->node->directory) >= level)
-		return true;
-	context_fail(context, CRATON__FAULT__FAULT_REFUSED, "this needs " UPGRADE_ADVICE);
-	return false;
-}
-
 static bool check_needs(struct context *context, const struct request_type *type)
 {
 	unsigned needs = type->needs;
@@ -160,9 +161,7 @@ static bool check_needs(struct context *context, const struct request_type *type
 		return false;
 	if ((needs & NEEDS_SLOT) && !credentials_slot(context))
 		return false;
-	if ((needs & TAKES_TICKET) && !credentials_ticket(context, needs & VOIDS_TICKET))
-		return false;
-	if (type->level && !check_level(context, type->level))
+	if ((needs & TAKES_TICKET) && !credentials_ticket(context))
 		return false;
 
 	if (needs & MAY_NEED_LOGIN)
@@ -198,9 +197,6 @@ static void run_handler(struct context *context)
 	if (type->needs & NEEDS_SLOT)
 		key_cache_release(context->node->key_cache, context->request->slot,
 		                  (struct bytes){ released->data, released->len });
-	if ((type->needs & NEEDS_REQUEST) && context->node->domain)
-		domain_set_cluster_level(context->node->domain,
-		                         directory_level(context->node->directory));
 	context->since = consensus_applied(context->node->consensus);
 
 	struct token *token = type->needs & NEEDS_SERVING ? context->node->token : NULL;

@@ -41,11 +41,6 @@ struct usage {
 	char *file;          /* the batch's file in the spool, or NULL */
 };
 
-static bool is_gate_open(const struct usage *usage)
-{
-	return directory_level(usage->node->directory) >= AUDIT_LEVEL;
-}
-
 static bool claim_batch(struct usage *usage, deadline_ms deadline)
 {
 	pthread_mutex_lock(&usage->lock);
@@ -107,7 +102,6 @@ static enum err propose_event(struct node *node, const Craton__UsageCounted *cou
 
 	own.node = node->config->name;
 	own.node_id = (uint64_t)node->config->id;
-	event.level = AUDIT_LEVEL;
 
 	if (deadline_passed(deadline))
 		return ERR_TIMEOUT;
@@ -220,7 +214,7 @@ static enum err propose_waiting(struct usage *usage, int64_t keep_ms, deadline_m
 
 static enum err claim_and_propose(struct usage *usage, int64_t keep_ms, deadline_ms deadline)
 {
-	if (!is_gate_open(usage))
+	if (usage->node->is_below_floor)
 		return ERR_OK;
 	if (!claim_batch(usage, deadline))
 		return ERR_TIMEOUT;
@@ -341,9 +335,6 @@ static void request_turn(struct usage *usage)
 
 void usage_count(struct usage *usage, const struct usage_call *call)
 {
-	if (!is_gate_open(usage))
-		return;
-
 	bool is_crowded = sums_add(usage->sums, call, clock_wall_ms());
 	if (is_crowded)
 		request_turn(usage);
@@ -387,9 +378,6 @@ enum err usage_commit_change(struct usage *usage, const Craton__AuditRecord *rec
 
 void usage_record_change(struct usage *usage, const struct usage_call *call, const char *label)
 {
-	if (!is_gate_open(usage))
-		return;
-
 	if (usage_spool_change(usage, call, label, true) != ERR_OK)
 		usage_count(usage, call);
 }

@@ -3,8 +3,7 @@
  * which wait on disk in the spool (spool.h).
  *
  * A thread proposes a sum when its minute has ended, and a change at once. Each is applied only
- * once, however often it is proposed. Nothing is counted or proposed while the cluster's format
- * level is below AUDIT_LEVEL. */
+ * once, however often it is proposed. Nothing is proposed below the floor. */
 #pragma once
 #include "common/base/clock.h"
 #include "common/base/err.h"
@@ -35,13 +34,12 @@ void usage_destroy(struct usage *usage);
 void usage_count(struct usage *usage, const struct usage_call *call);
 
 /* Writes the audit record of a change durably to this node's disk, from where the thread proposes
- * it. This needs no majority. In a cluster below AUDIT_LEVEL, the record stays on disk until the
- * version gate opens. `is_limited` and the errors are those of spool_add_change. */
+ * it. This needs no majority. `is_limited` and the errors are those of spool_add_change. */
 enum err usage_spool_change(struct usage *usage, const struct usage_call *call, const char *label,
                             bool is_limited);
 
 /* Records a change that has been made already, with usage_spool_change. If that write fails, the
- * change is counted in memory like a use of a key. Does nothing in a cluster below AUDIT_LEVEL. */
+ * change is counted in memory like a use of a key. */
 void usage_record_change(struct usage *usage, const struct usage_call *call, const char *label);
 
 /* Writes `record` durably to this node's disk, and waits until it is in the trail, which gets one

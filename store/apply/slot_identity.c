@@ -99,16 +99,3 @@ enum err slot_label_find(struct database *database, uint32_t except, const char 
 	*is_taken = search.is_found;
 	return err;
 }
-
-enum err directory_find_label(struct directory *directory, uint32_t except, const char *label,
-                              bool *is_taken)
-{
-	struct database *reader = NULL;
-
-	enum err err = readers_borrow(directory->readers, &reader);
-	if (err == ERR_OK)
-		err = slot_label_find(reader, except, label, is_taken);
-
-	readers_return(directory->readers, reader);
-	return err;
-}

@@ -245,7 +245,6 @@ void member_event_init(struct member_event *out, const Craton__Member *member, u
 	out->change.member = (Craton__Member *)(uintptr_t)member; /* packing only reads it */
 	out->change.version = version;
 	out->change.above = above;
-	out->event.level = member->is_witness ? WITNESS_LEVEL : MEMBERS_LEVEL;
 	out->event.change_case = CRATON__EVENT__CHANGE_MEMBER_CHANGED;
 	out->event.member_changed = &out->change;
 }

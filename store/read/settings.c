@@ -1,7 +1,6 @@
 /* Reads particular settings of the directory, and decodes their values (store/setting_types.h). Any
  * thread may call these functions. */
 #include "store/level.h"
-#include "store/slot/old_tickets.h"
 #include "store/parts.h"
 #include <string.h>
 
@@ -38,12 +37,6 @@ enum err directory_read_founding_level(struct directory *directory, uint32_t *le
 
 	buf_finish(&value);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
-bool directory_has_old_tickets(struct directory *directory)
-{
-	return directory_find_setting(directory, SETTING_FOUNDED) == ERR_NOT_FOUND &&
-	       directory_find_setting(directory, SETTING_OLD_TICKETS) == ERR_NOT_FOUND;
 }
 
 bool directory_cluster_id(struct directory *directory, struct id *out)

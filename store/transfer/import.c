@@ -314,7 +314,7 @@ static bool is_destroyed_well_formed(struct directory_import *import,
 	return import->directory.level >= DESTROYED_LEVEL &&
 	       destroyed->number > import->last_number && destroyed->number <= import->index &&
 	       destroyed->expires_ms >= 0 && destroyed->expires_ms <= INDEX_MAX &&
-	       destroyed->objects <= UINT32_MAX && destroyed->bytes <= SIZE_LIMITS.now &&
+	       destroyed->objects <= UINT32_MAX && destroyed->bytes <= DIRECTORY_SIZE_MAX &&
 	       destroyed_query(&import->directory.writer, &slot) == ERR_OK &&
 	       (destroyed->object ? is_destroyed_object_well_formed(destroyed)
 	                          : is_destroyed_slot_well_formed(import, destroyed));

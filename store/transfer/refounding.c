@@ -5,7 +5,6 @@
 #include "store/cluster/cluster_setting.h"
 #include "store/object/destroyed_private.h"
 #include "store/cluster/members.h"
-#include "store/slot/old_tickets.h"
 #include "store/parts.h"
 #include "store/object/retention.h"
 #include "store/transfer/audit_heads.h"
@@ -167,8 +166,7 @@ static enum err write_decimal(struct directory *directory, const char *name, uin
 
 /* Ends all logins. A login ticket is valid only while it matches a login counter of its slot, so
  * each counter is set to `era`, the log index at which the cluster restarts. No ticket can have
- * that value, because all other changes of a counter skip it (era_next_number). Tickets in the
- * format of release 0.1.0 are refused from now on too. */
+ * that value, because all other changes of a counter skip it (era_next_number). */
 static enum err end_logins(struct directory *directory, uint64_t era)
 {
 	struct slot_record *slots = NULL;
@@ -179,10 +177,7 @@ static enum err end_logins(struct directory *directory, uint64_t era)
 		err = table_slot_change(directory, &slots[i], NULL);
 	}
 	free(slots);
-
-	return err == ERR_OK ? write_setting(directory, SETTING_OLD_TICKETS, OLD_TICKETS_REFUSED,
-	                                     strlen(OLD_TICKETS_REFUSED))
-	                     : err;
+	return err;
 }
 
 static enum err write_times(struct directory *directory, const struct refounding *refounding)

@@ -46,8 +46,7 @@ struct refounding {
 	/* The Unix user id of the operator who runs the command, for the audit trail. */
 	uint32_t caller;
 
-	/* True to end all logins to all slots. The cluster then also stops accepting the login
-	 * tickets (proofs of a login) of release 0.1.0 (store/slot/old_tickets.h). */
+	/* True to end all logins to all slots. */
 	bool ends_logins;
 
 	/* The conversion to a new domain (store/transfer/conversion.h), which also ends all logins.

@@ -5,6 +5,7 @@
 #include "tools/commands/command_audit.h"
 #include "tools/commands/commands_private.h"
 #include "node/daemon/node_id.h"
+#include "store/level.h"
 #include <stdlib.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -17,6 +18,20 @@ static void warn_if_unresolved(const struct node_config *config, const char *add
 		fprintf(stderr, "cratond: warning: %s: %s\n", config->file, why.text);
 }
 
+/* The node starts all the same, because it must run for the upgrade to finish. */
+static void warn_if_below_floor(const struct node_config *config)
+{
+	uint32_t level;
+	if (level_read_folder(config->state_folder, &level) == ERR_OK && level < LEVEL_FLOOR)
+		fprintf(stderr,
+		        "cratond: warning: %s has the formats of a release before " RELEASE_FLOOR
+		        ", so this node serves only "
+		        "once a majority is upgraded, and cannot go back to that release then. "
+		        "Take a backup, stop all nodes, "
+		        "upgrade them together, and start them\n",
+		        config->state_folder);
+}
+
 static int run_check(const struct node_config *config)
 {
 	warn_if_unresolved(config, config->raft_listen_text);
@@ -25,6 +40,7 @@ static int run_check(const struct node_config *config)
 	warn_if_unresolved(config, config->advertise_text);
 	for (size_t i = 0; i < config->founder_count && !config->has_joined; i++)
 		warn_if_unresolved(config, config->founders[i].address_text);
+	warn_if_below_floor(config);
 
 	struct complaint complaint = { "" };
 	enum err err = token_pin_review(config, &complaint);

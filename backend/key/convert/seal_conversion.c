@@ -76,8 +76,8 @@ static CK_RV convert_encrypted(struct seal_conversion *conversion)
 
 	if (conversion->new_domain) {
 		const struct bytes value = { secret->data, secret->size };
-		rv = seal_encrypted(conversion->new_domain, conversion->session, &value,
-		                    &conversion->converted);
+		rv = seal_data(conversion->new_domain, conversion->session, &value,
+		               &conversion->converted);
 		if (rv == CKR_OK)
 			rv = evidence_compare_value(conversion, value);
 	}

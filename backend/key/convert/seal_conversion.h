@@ -2,7 +2,7 @@
  * be open on the same struct token. An object keeps its id, slot and attributes. Only
  * Object.sealed changes, and a closed key stays closed.
  *
- * The caller first calls domain_set_held and domain_set_cluster_level on the old domain. The
+ * The caller first calls domain_set_held on the old domain. The
  * functions borrow a session, so the caller must not hold one. They leave no object in the token.
  *
  * The errors are the same for all functions. `complaint` gets the reason as a clause without the

@@ -4,7 +4,6 @@
 #include "backend/key/make/learn.h"
 #include "common/cryptoki/key/key_state.h"
 #include "common/cryptoki/key/key_types.h"
-#include "common/wire/levels.h"
 #include <stddef.h>
 
 /* ---- The uses of a key */
@@ -216,28 +215,6 @@ void plan_opaque_key(struct physical *template_, const struct plan_token *token,
  * key. */
 #define CLOSED_SIZE_ODD_MAX 64
 
-enum seal_format plan_data_format(const struct plan_token *token)
-{
-	return token->cluster_level >= SEAL_ENCRYPTED_LEVEL ? SEAL_ENCRYPTED : SEAL_KEY_WRAP;
-}
-
-/* Chooses the seal format for a short non-extractable secret that this token's AES key wrap would
- * pad with zeros. Where possible, the seal has both the padded key and, by RSA-OAEP, the unpadded
- * key. Derivation needs the unpadded key. It is included even without CKA_DERIVE, because that flag
- * may be set later, when the key cannot be sealed again. If a seal has only the padded key, a token
- * that loads it must cut the zeros off. A token that cannot do so leaves the operations that depend
- * on the length to other members. */
-static enum seal_format choose_short_format(const struct plan_token *token,
-                                            const Craton__Object *object)
-{
-	if (token->has_pair && token->cluster_level >= SEAL_KEY_WRAP_AND_OAEP_LEVEL)
-		return SEAL_KEY_WRAP_AND_OAEP;
-	if (token->has_pair && token->cluster_level >= SEAL_OAEP_LEVEL &&
-	    object_flag(object, CKA_DERIVE, false))
-		return SEAL_OAEP;
-	return SEAL_KEY_WRAP;
-}
-
 CK_RV plan_seal(const struct plan_token *token, const Craton__Object *object, struct seal_way *way)
 {
 	uint64_t size = object_number(object, CKA_VALUE_LEN, 0);
@@ -245,12 +222,17 @@ CK_RV plan_seal(const struct plan_token *token, const Craton__Object *object, st
 	if (size % 8 == 0 || !may_change_length(token, object))
 		return CKR_OK;
 
+	/* This token's AES key wrap pads the key with zeros. Where possible, the seal of a short
+	 * key has both the padded key and, by RSA-OAEP, the unpadded key. Derivation needs the
+	 * unpadded key. It is included even without CKA_DERIVE, because that flag may be set later,
+	 * when the key cannot be sealed again. If a seal has only the padded key, a token that
+	 * loads it must cut the zeros off. A token that cannot do so leaves the operations that
+	 * depend on the length to other members. */
 	if (way->kind == SEAL_OPEN)
 		way->kind = SEAL_VALUE;
 	else if (size <= CLOSED_SIZE_ODD_MAX)
-		way->format = choose_short_format(token, object);
-	else if (token->has_pair && token->cluster_level >= SEAL_OAEP_LEVEL &&
-	         size <= DOMAIN_PAIR_SECRET_MAX)
+		way->format = token->has_pair ? SEAL_KEY_WRAP_AND_OAEP : SEAL_KEY_WRAP;
+	else if (token->has_pair && size <= DOMAIN_PAIR_SECRET_MAX)
 		way->format = SEAL_OAEP;
 	else
 		return CKR_ATTRIBUTE_VALUE_INVALID;

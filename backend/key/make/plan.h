@@ -22,10 +22,6 @@ struct plan_token {
 	/* True if this token and at least one other member's token hold the domain's RSA key
 	 * pair. */
 	bool has_pair;
-
-	/* The version of the cluster's formats (domain_set_cluster_level). A newer seal format may
-	 * be written only from a certain level on. */
-	uint32_t cluster_level;
 };
 
 /* ---- Templates. Each function adds attributes to `template_`. */
@@ -87,10 +83,6 @@ void plan_opaque_key(struct physical *template_, const struct plan_token *token,
                      enum seal_kind kind);
 
 /* ---- Sealing */
-
-/* Returns the format in which the value of a private data object is sealed at the cluster's
- * level. */
-enum seal_format plan_data_format(const struct plan_token *token);
 
 /* Chooses the kind and format of seal for a key that this token has created. Returns
  * CKR_ATTRIBUTE_VALUE_INVALID for a closed (sensitive, non-extractable) secret key whose length

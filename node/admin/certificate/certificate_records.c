@@ -29,9 +29,7 @@ static bool read_forms(const Craton__CertificateInfo *entry, struct key_forms *o
 	        memcmp(written, entry->key.data, SHA256_SIZE) == 0);
 }
 
-/* Commits the record of a certificate, unless its key is revoked. This node checks all encodings of
- * the key for a revocation before it proposes the event. The directory's own check is not enough:
- * below the format level KEY_FORMS_LEVEL, the event carries the hash of only one encoding. */
+/* Commits the record of a certificate, unless its key is revoked. */
 static CK_RV commit_record(struct context *context, struct key_forms *forms,
                            struct request_record *record)
 {
@@ -46,14 +44,8 @@ static CK_RV commit_record(struct context *context, struct key_forms *forms,
 	if (err != ERR_OK || record->outcome == OUTCOME_CONFLICT)
 		return context_fail_err(context, err, "reading the certificates");
 
-	event.level = directory_level(directory) >= KEY_FORMS_LEVEL ? KEY_FORMS_LEVEL
-	                                                            : CERTIFICATES_LEVEL;
-	entry.forms = (ProtobufCBinaryData){ event.level == KEY_FORMS_LEVEL
-		                                     ? forms->count * SHA256_SIZE
-		                                     : 0,
-		                             (uint8_t *)forms->hashes };
+	entry.forms = (ProtobufCBinaryData){ forms->count * SHA256_SIZE, (uint8_t *)forms->hashes };
 	entry.key_info.len = 0;
-	entry.issuers.len = event.level >= RENEWALS_LEVEL ? entry.issuers.len : 0;
 
 	return change_once(context, &event, CKR_FUNCTION_FAILED, record);
 }
@@ -71,8 +63,6 @@ CK_RV answer_certificate_record(struct context *context)
 	if (!read_forms(entry, &forms))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "the key hash is not that of the certificate's key");
-	if (directory_level(context->node->directory) < CERTIFICATES_LEVEL)
-		return context_set_done(context);
 
 	CK_RV rv = commit_record(context, &forms, &record);
 	if (record.outcome == OUTCOME_CONFLICT)
@@ -196,8 +186,7 @@ static bool add_authorities(struct node *node, Craton__CertificateListReply *lis
 }
 
 /* Adds the certificate renewals to `list`. The signing requests of approvers, which keep their key,
- * are included only if `request` asks for them. A `craton` of release 0.4.0 would report them as
- * forged. */
+ * are included only if `request` asks for them. */
 static enum err add_renewals(struct directory *directory,
                              const Craton__CertificateListRequest *request,
                              Craton__CertificateListReply *list)
@@ -206,8 +195,7 @@ static enum err add_renewals(struct directory *directory,
 
 	/* A renewal is contested if two different new keys were requested for one certificate,
 	 * which suggests a stolen key. This call moves such renewals to the front of the list.
-	 * Their signing requests are left out, because a `craton` of release 0.4.0 would sign
-	 * them. */
+	 * Their signing requests are left out, so that they cannot be signed. */
 	size_t contested_count = renewal_select_contested(list), size = 0;
 	for (size_t i = 0; i < list->n_renewals; i++) {
 		Craton__Renewal *renewal = list->renewals[i];
@@ -235,7 +223,7 @@ CK_RV answer_certificate_list(struct context *context)
 	if (!list)
 		return CKR_HOST_MEMORY;
 
-	list->keeps_entries = directory_level(node->directory) >= CERTIFICATES_LEVEL;
+	list->keeps_entries = true;
 	if (node->tls && !(add_nodes(node, list) && add_authorities(node, list)))
 		return CKR_HOST_MEMORY;
 

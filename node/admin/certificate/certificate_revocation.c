@@ -8,10 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Below the format level CERTIFICATE_AUTHORS_LEVEL, this many entries in the cluster's list of
- * certificates are reserved for revocations by root. */
-#define ROOT_ENTRIES 1000
-
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)
 
 /* The state of one request to revoke a key or an identity. */
@@ -26,8 +22,8 @@ struct revocation {
 	 * - If a name such as client:NAME is revoked, the keys that this node has seen under it.
 	 *   Certificates for these keys can then not be recorded again.
 	 * - The hash of each key's canonical encoding, which bars the key in all its encodings.
-	 * - The hash of each key as its certificate encodes it, because programs of release 0.3.0
-	 *   compare only that hash. */
+	 * - The hash of each key as its certificate encodes it, because the entries that release
+	 * 0.3.0 has recorded have only that hash. */
 	struct certificate_summary seen[REVOCATION_TARGETS_MAX - 1];
 	size_t seen_count;
 
@@ -226,43 +222,13 @@ static CK_RV check_majority(struct context *context, struct revocation *revocati
 
 /* ---- The request */
 
-/* Returns true if the cluster's list of certificates has room for the revocation. From the format
- * level CERTIFICATE_AUTHORS_LEVEL on it always returns true, because the directory checks that
- * itself. Below that level, the last ROOT_ENTRIES entries are reserved for local callers. If not
- * all targets fit, only the first is kept. That one needs no room if it has an entry already, so a
- * recorded certificate can always be revoked. */
-static bool fit_targets(const struct context *context, struct revocation *revocation)
-{
-	const Craton__CertificateListReply *list = &revocation->list;
-	const Craton__CertificateInfo *target = revocation->target;
-	bool has_reserve = directory_level(context->node->directory) >= CERTIFICATE_AUTHORS_LEVEL;
-	size_t limit = context->client->certificate ? CERTIFICATES_MAX - ROOT_ENTRIES
-	                                            : CERTIFICATES_MAX;
-	if (has_reserve || list->n_entries + revocation->change.n_targets <= limit)
-		return true;
-
-	revocation->change.n_targets = 1;
-	for (size_t i = 0; i < list->n_entries; i++) {
-		const Craton__CertificateInfo *entry = list->entries[i];
-		if (strcmp(entry->identity, target->identity) == 0 &&
-		    entry->key.len == target->key.len &&
-		    (!entry->key.len ||
-		     memcmp(entry->key.data, target->key.data, SHA256_SIZE) == 0))
-			return true;
-	}
-	return list->n_entries < limit;
-}
-
 static CK_RV commit_revocation(struct context *context, struct revocation *revocation)
 {
 	Craton__Event event = EVENT_OF(CERTIFICATES_REVOKED, certificates_revoked,
 	                               &revocation->change);
-	struct request_record record = { .outcome = OUTCOME_OVER_QUOTA };
-	event.level = CERTIFICATES_LEVEL;
+	struct request_record record = { .outcome = OUTCOME_DONE };
 
-	CK_RV rv = fit_targets(context, revocation)
-	                   ? change_once(context, &event, CKR_FUNCTION_FAILED, &record)
-	                   : CKR_OK;
+	CK_RV rv = change_once(context, &event, CKR_FUNCTION_FAILED, &record);
 	if (record.outcome == OUTCOME_CONFLICT)
 		return REFUSE(
 			context,
@@ -302,16 +268,12 @@ CK_RV answer_certificate_revoke(struct context *context)
 		                    "backup:NAME, auditor:NAME or node:NAME",
 		                    target.identity);
 
-	CK_RV rv = gate_require(context, CERTIFICATES_LEVEL);
-	if (rv != CKR_OK)
-		return rv;
-
 	struct revocation revocation = { .target = &target,
 		                         .key = certificate_get_forms(&target),
 		                         .change = CRATON__CERTIFICATES_REVOKED__INIT };
-	rv = context_fail_err(context,
-	                      certificates_read(context->node->directory, &revocation.list),
-	                      "reading the certificates");
+	CK_RV rv = context_fail_err(context,
+	                            certificates_read(context->node->directory, &revocation.list),
+	                            "reading the certificates");
 	if (rv == CKR_OK)
 		rv = revoke_target(context, &revocation);
 	certificates_release(&revocation.list);

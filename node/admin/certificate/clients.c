@@ -27,14 +27,9 @@ CK_RV answer_slot_access_edit(struct context *context)
 		                    "invalid name for an access list: write client:NAME or "
 		                    "user:NAME, each once and optionally with =all, =use or =sign");
 
-	event.level = slot_access_edit_get_level(event.slot_access_edited);
-	CK_RV rv = gate_require(context, event.level);
-	if (rv != CKR_OK)
-		return rv;
-
 	struct own_users users;
-	access_add_own_users(&event, directory_level(context->node->directory), &users);
-	rv = change_once(context, &event, CKR_SLOT_ID_INVALID, &record);
+	access_add_own_users(&event, &users);
+	CK_RV rv = change_once(context, &event, CKR_SLOT_ID_INVALID, &record);
 	if (record.outcome == OUTCOME_OVER_QUOTA)
 		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
 		                    "the slot's access list is full with %d names; remove one, or "

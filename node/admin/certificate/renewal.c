@@ -94,8 +94,7 @@ static CK_RV store_request(struct context *context, const Craton__CertificateLis
 }
 
 /* Verifies a request for renewal, and stores it. The text of its signing request must be exactly
- * what the node rebuilds from the verified parts. A `craton` of release 0.4.0 passes the whole text
- * to a company's PKI, so nothing else may be hidden in it. */
+ * what the node rebuilds from the verified parts, so that nothing else can be hidden in it. */
 static CK_RV take_request(struct context *context, const Craton__CertificateListReply *list)
 {
 	struct complaint complaint = { "" };

@@ -95,14 +95,13 @@ void audit_tls_request(struct audit *audit)
 }
 
 /* Returns true if this caller needs approval for a change that could stop the node. That is so if
- * approvals are on, or if their setting cannot be read. It is never so below the format level
- * ROUTINE_RENEWAL_LEVEL, or for a local administrator, who has no certificate and can stop the node
- * in any case. */
+ * approvals are on, or if their setting cannot be read. It is never so for a local administrator,
+ * who has no certificate and can stop the node in any case. */
 static bool is_guarded(const struct context *context)
 {
 	struct directory *directory = context->node->directory;
 	uint64_t required = 0;
-	if (!context->client->certificate || directory_level(directory) < ROUTINE_RENEWAL_LEVEL)
+	if (!context->client->certificate)
 		return false;
 
 	return directory_cluster_setting(directory, SETTING_APPROVALS, &required) != ERR_OK ||

@@ -56,9 +56,7 @@ static bool append_copy(Craton__CertificateInfo ***list, size_t *count,
 }
 
 /* Adds a certificate to the status if it needs renewal. One that expires within STATUS_EXPIRY_S
- * goes to due_certificates, and a less urgent one to later_certificates. The lists are separate
- * because a `craton` of release 0.3.0 reports every entry of due_certificates as having less than
- * 14 days left. */
+ * goes to due_certificates, and a less urgent one to later_certificates. */
 static bool add_if_due(void *context, const Craton__Sighting *used,
                        const Craton__CertificateInfo *record)
 {
@@ -87,8 +85,7 @@ static int compare_expiries(const void *first, const void *second)
 	return (a->expires_ms > b->expires_ms) - (a->expires_ms < b->expires_ms);
 }
 
-/* Sorts the earliest expiry to the front, because older commands name the first certificate of a
- * list as the most urgent. */
+/* Sorts the earliest expiry to the front. */
 static void sort_by_expiry(Craton__CertificateInfo **list, size_t count)
 {
 	if (count)

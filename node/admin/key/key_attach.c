@@ -126,12 +126,6 @@ static CK_RV prove_key(struct attaching *attaching, struct source_key *key,
 	if (rv != CKR_OK)
 		return refuse_unproved(attaching, key, rv, result);
 
-	if (record->test > KEY_TEST_HMAC_SHA1 &&
-	    directory_level(attaching->context->node->directory) < KEY_TESTS_LEVEL)
-		return refuse_key(result,
-		                  "older releases cannot prove such a key; upgrade all nodes, "
-		                  "and run `craton cluster upgrade`");
-
 	result->was_attached = has_object(attaching, &id);
 	if (!result->was_attached)
 		rv = add_to_event(attaching, key, record, result);

@@ -33,7 +33,6 @@ CK_RV answer_undelete(struct context *context)
 {
 	Craton__Event event = EVENT_OF(UNDELETE, undelete, context->request->undelete);
 	struct request_record record;
-	event.level = DESTROYED_LEVEL;
 	if (!undelete_is_well_formed(event.undelete))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "undelete takes one slot or 1 to %d objects, and a label of at "
@@ -41,11 +40,7 @@ CK_RV answer_undelete(struct context *context)
 		                    "control characters",
 		                    UNDELETE_NUMBERS_MAX, SLOT_LABEL_SIZE_MAX);
 
-	CK_RV rv = gate_require(context, DESTROYED_LEVEL);
-	if (rv != CKR_OK)
-		return rv;
-
-	rv = change_once(context, &event, CKR_FUNCTION_FAILED, &record);
+	CK_RV rv = change_once(context, &event, CKR_FUNCTION_FAILED, &record);
 	const char *reason = explain_refusal(event.undelete, record.outcome);
 	return reason ? context_fail(context, CRATON__FAULT__FAULT_REFUSED,
 	                             "nothing was undeleted: %s", reason)
@@ -92,9 +87,8 @@ CK_RV answer_purge(struct context *context)
 			"only root on a node's Unix socket may purge before the grace period ends");
 	}
 
-	event.level = DESTROYED_LEVEL;
-	CK_RV rv = gate_require(context, DESTROYED_LEVEL);
-	if (rv == CKR_OK && !change_is_known(context, &key, &record))
+	CK_RV rv = CKR_OK;
+	if (!change_is_known(context, &key, &record))
 		rv = change_commit(context, &key, &event, context->deadline, &record);
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_FUNCTION_FAILED);

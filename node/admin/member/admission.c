@@ -7,7 +7,6 @@
 #include "node/request/audit.h"
 #include "node/request/contact.h"
 #include "node/request/source.h"
-#include "node/witness.h"
 #include "common/wire/transport/tls_group.h"
 #include "common/token/choice.h"
 #include <string.h>
@@ -115,18 +114,13 @@ struct admission {
 	bool is_approved; /* true once the export, and with it the admission, is approved */
 };
 
-/* Checks the role of the joining host. A witness is a member that votes but has no token. If an
- * invited host wants to be one, the cluster must allow that. A member that was admitted as a
- * witness is refused here, because it keeps that role and never gets the domain keys. */
+/* Checks the role of the joining host. A witness is a member that votes but has no token. A member
+ * that was admitted as a witness is refused here, because it keeps that role and never gets the
+ * domain keys. */
 static enum err check_role(const struct admission *admission, struct complaint *complaint)
 {
 	const Craton__Member *member = admission->member;
-	if (member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
-		return admission->call.is_witness
-		               ? witness_check_cluster(admission->context->node, complaint)
-		               : ERR_OK;
-
-	if (!member->is_witness)
+	if (member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED || !member->is_witness)
 		return ERR_OK;
 	return complain(complaint, ERR_REFUSED,
 	                "%s is a witness, and takes no keys. To give its host a token, run `craton "

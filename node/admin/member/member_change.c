@@ -413,12 +413,9 @@ static CK_RV change(struct context *context, const char *name, judge *judge_requ
 {
 	struct request_record record = { .outcome = OUTCOME_CONFLICT };
 	uint64_t index;
-	CK_RV rv = gate_require(context, MEMBERS_LEVEL);
-	if (rv == CKR_OK)
-		rv = context_fail_err(
-			context,
-			consensus_barrier(context->node->consensus, context->deadline, &index),
-			"reading the list of members");
+	CK_RV rv = context_fail_err(
+		context, consensus_barrier(context->node->consensus, context->deadline, &index),
+		"reading the list of members");
 
 	for (unsigned i = 0; rv == CKR_OK && record.outcome == OUTCOME_CONFLICT && i < ATTEMPTS;
 	     i++) {

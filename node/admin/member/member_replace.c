@@ -256,8 +256,6 @@ CK_RV answer_member_replace(struct context *context)
 		                           .body = context->request->member_replace };
 	if (!contact_confirm(context))
 		return CKR_FUNCTION_FAILED;
-	if (directory_level(context->node->directory) < REPLACEMENT_LEVEL)
-		return REFUSE(context, ADVICE_REPLACE_IN_STEPS);
 
 	request.reply = REPLY_BODY(context->reply, MEMBER_REPLACE, member_replace);
 	if (!request.reply)

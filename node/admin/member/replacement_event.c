@@ -235,7 +235,6 @@ static CK_RV commit_change(struct context *context, Craton__MemberReplaced *chan
 	Craton__Event event = EVENT_OF(MEMBER_REPLACED, member_replaced, change);
 	struct id key = id_random();
 	struct request_record record;
-	event.level = REPLACEMENT_LEVEL;
 
 	CK_RV rv = change_commit(context, &key, &event, context->deadline, &record);
 	if (rv != CKR_OK)

@@ -122,9 +122,6 @@ CK_RV answer_spare_set(struct context *context)
 	uint8_t packed[SPARE_SIZE_MAX];
 
 	CK_RV rv = check_token(context, body->token);
-	if (rv == CKR_OK)
-		rv = gate_require(context,
-		                  body->token->passed_ms ? SPARE_PASSED_LEVEL : SPARE_LEVEL);
 	if (rv != CKR_OK)
 		return rv;
 

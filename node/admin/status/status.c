@@ -14,7 +14,6 @@
 #include "node/config/so_pin_guard.h"
 #include "node/pin/pin_watch.h"
 #include "node/request/context.h"
-#include "node/request/ticket_keys.h"
 #include "store/cluster/backup_mark.h"
 #include "store/object/destroyed.h"
 #include "store/transfer/refounding.h"
@@ -154,8 +153,7 @@ static void describe_isolation(const struct consensus_status *consensus, char *t
 }
 
 /* Returns a sentence that says why the node does not serve: its token, its disk, or the other
- * nodes. It is empty if all is well. Commands up to release 0.2.0 print this sentence, while later
- * ones derive the reason from the vitals. */
+ * nodes. It is empty if all is well. */
 static char *describe_wait(struct node *node, const struct consensus_status *consensus)
 {
 	struct complaint why;
@@ -176,6 +174,8 @@ static char *describe_wait(struct node *node, const struct consensus_status *con
 		                                           : "acts as a node without a majority");
 	else if (consensus_get_disk_stall_ms(node->consensus))
 		snprintf(text, sizeof text, "waits for a write to its disk; check the disk");
+	else if (node->is_below_floor && directory_applied(node->directory))
+		snprintf(text, sizeof text, "%s", node_explain_floor(node));
 	else if (!consensus_has_majority(node->consensus))
 		describe_isolation(consensus, text, sizeof text);
 	return strdup(text);
@@ -248,8 +248,6 @@ static bool add_self(struct node *node, const struct consensus_status *consensus
 static bool add_level(struct node *node, Craton__Status *body)
 {
 	struct gate_view view;
-	body->accepts_old_tickets = directory_applied(node->directory) &&
-	                            ticket_keys_accept_old(node);
 	if (gate_look(node, &view) != ERR_OK)
 		return false;
 
@@ -309,8 +307,6 @@ static bool add_grace(struct node *node, Craton__Status *body)
  * because the status page shows this message without a login. */
 static bool add_approvals(struct node *node, Craton__Status *body)
 {
-	if (directory_level(node->directory) < APPROVALS_LEVEL)
-		return true;
 	if (approvers_read_state(node, &body->approvals) != ERR_OK)
 		return false;
 

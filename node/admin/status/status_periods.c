@@ -5,8 +5,6 @@
 bool periods_describe(struct node *node, bool names_keys, Craton__Status *status)
 {
 	struct period_summary summary;
-	if (directory_level(node->directory) < PERIOD_LEVEL)
-		return true;
 	if (directory_summarize_periods(node->directory, clock_wall_ms(), &summary) != ERR_OK)
 		return false;
 	if (!summary.keys)

@@ -478,9 +478,6 @@ static bool add_key_facts(struct resident_report *report)
 
 bool resident_keys_describe(struct node *node, bool names_keys, Craton__Status *status)
 {
-	if (directory_level(node->directory) < RESIDENT_LEVEL)
-		return true;
-
 	struct resident_entry *entries = NULL;
 	size_t count = 0;
 	if (directory_resident_keys(node->directory, &entries, &count) != ERR_OK)

@@ -182,7 +182,7 @@ static bool add_troubles(const struct proof_view *view,
 /* Returns true if a member other than `index` can unseal the test key `sample`. If `sample` is
  * NULL, it returns true if another member has the domain's RSA key pair. A member counts only if it
  * has published a record about its token. For a post-quantum key, it must also have a test key of
- * that kind itself. An older release ignores such keys, which would look like success. */
+ * that kind itself. A member without them tests none, which would look like success. */
 static bool is_opened_by_other(const struct proof_view *view, size_t index,
                                const Craton__KeySample *sample)
 {
@@ -306,8 +306,7 @@ static enum err describe_calls(struct node *node, Craton__Status *status)
 enum err tokens_describe(struct node *node, Craton__Status *status)
 {
 	struct proof_view *view;
-	bool has_records = directory_level(node->directory) >= PROOF_LEVEL &&
-	                   status->domain.len == DOMAIN_ID_SIZE;
+	bool has_records = status->domain.len == DOMAIN_ID_SIZE;
 	enum err err = has_records ? proof_view_read(node->directory, status->domain.data, &view)
 	                           : ERR_NOT_FOUND;
 	if (err != ERR_OK)
@@ -324,7 +323,6 @@ bool tokens_add_own_kinds(struct node *node, Craton__NodeHealth *health)
 	bool ok = true;
 	health->tells_key_kinds = true;
 	if (node->config->is_witness || node_state(node) != NODE_SERVING ||
-	    directory_level(node->directory) < PROOF_LEVEL ||
 	    proof_view_read(node->directory, domain_id(node->domain), &view) != ERR_OK)
 		return true;
 

@@ -151,18 +151,13 @@ static void key_is_imported_from_seed_or_value(void)
 	Craton__Object *from_seed, *from_value;
 	struct buf value;
 	buf_init(&value, RESULT_MAX);
-	domain_set_cluster_level(shop.domain, 2);
 	CU_ASSERT_EQUAL_FATAL(import_part(CKP_ML_DSA_65, CKA_SEED,
 	                                  (struct bytes){ seed, sizeof seed }, &from_seed),
 	                      CKR_OK);
-	CHECK_EQUAL(from_seed->sealed->format, SEAL_KEY_WRAP);
+	CHECK_EQUAL(from_seed->sealed->format, SEAL_ENCRYPTED);
 	check_part(from_seed, CKA_SEED, (struct bytes){ seed, sizeof seed });
 	read_value(&shop, from_seed, &value);
 	const struct bytes expanded = { value.data, value.size };
-	CHECK_EQUAL(import_part(CKP_ML_DSA_65, CKA_VALUE, expanded, &from_value),
-	            CKR_FUNCTION_NOT_SUPPORTED);
-	object_free(from_value);
-	domain_set_cluster_level(shop.domain, 3);
 	CU_ASSERT_EQUAL_FATAL(import_part(CKP_ML_DSA_65, CKA_VALUE, expanded, &from_value), CKR_OK);
 	CHECK_EQUAL(from_value->sealed->kind, SEAL_VALUE);
 	check_part(from_value, CKA_VALUE, expanded);

@@ -79,7 +79,8 @@ foreach tier, faults : {'integration': '2', 'soak': '20'}
 endforeach
 
 # Converting keys to a new domain (docs/domain.md), also in a token that gives wrong results with CKR_OK.
-test('seals: conversion', executable('test-seals', 'seal_conversion.c', dependencies: [backend_needs, cratond_dep, cunit]),
+test('seals: conversion', executable('test-seals', 'seal_conversion.c', dependencies: [backend_needs, cratond_dep, cunit],
+  link_args: '-Wl,--wrap=plan_seal'),
   suite: ['unit', 'backend'], env: backend_env + pooled_env, depends: prime_pool, timeout: 600)
 test('seals: each wrong result', executable('test-seals-wrong-results', 'seal_wrong_results.c', dependencies: [backend_needs, cunit]),
   suite: ['unit', 'backend', 'long'], env: backend_env + pooled_env + ['SOFTHSM_MODULE=' + fault_token.full_path()],

@@ -74,12 +74,6 @@ static void closed_keys_name_trust_only_under_a_trusted_key(void)
 	object_free(object);
 }
 
-static void data_is_encrypted_only_after_the_gate_has_opened(void)
-{
-	CHECK_EQUAL(plan_data_format(&(struct plan_token){ .cluster_level = 2 }), SEAL_KEY_WRAP);
-	CHECK_EQUAL(plan_data_format(&(struct plan_token){ .cluster_level = 3 }), SEAL_ENCRYPTED);
-}
-
 /* An open secret is sealed as a value, and made readable for it, only where wrapping would change
  * its length. */
 static void odd_secrets_are_sealed_as_the_token_allows(void)
@@ -139,23 +133,17 @@ static void odd_closed_secrets_are_sealed_by_oaep(void)
 	static const struct {
 		uint64_t size;
 		bool derives, has_pair;
-		uint32_t cluster_level;
 		CK_RV rv;
 		enum seal_format format;
 	} cases[] = {
-		{ 66, false, true, 2, CKR_OK, SEAL_OAEP },
-		{ 470, false, true, 2, CKR_OK, SEAL_OAEP },
-		{ 471, false, true, 2, CKR_ATTRIBUTE_VALUE_INVALID, SEAL_KEY_WRAP },
-		{ 66, false, true, 1, CKR_ATTRIBUTE_VALUE_INVALID, SEAL_KEY_WRAP },
-		{ 66, false, false, 2, CKR_ATTRIBUTE_VALUE_INVALID, SEAL_KEY_WRAP },
-		{ 64, true, true, 2, CKR_OK, SEAL_KEY_WRAP },
-		{ 20, false, true, 2, CKR_OK, SEAL_KEY_WRAP },
-		{ 20, true, true, 2, CKR_OK, SEAL_OAEP },
-		{ 20, true, false, 2, CKR_OK, SEAL_KEY_WRAP },
-		{ 20, false, true, 3, CKR_OK, SEAL_KEY_WRAP_AND_OAEP },
-		{ 20, true, true, 3, CKR_OK, SEAL_KEY_WRAP_AND_OAEP },
-		{ 20, true, false, 3, CKR_OK, SEAL_KEY_WRAP },
-		{ 66, false, true, 3, CKR_OK, SEAL_OAEP },
+		{ 66, false, true, CKR_OK, SEAL_OAEP },
+		{ 470, false, true, CKR_OK, SEAL_OAEP },
+		{ 471, false, true, CKR_ATTRIBUTE_VALUE_INVALID, SEAL_KEY_WRAP },
+		{ 66, false, false, CKR_ATTRIBUTE_VALUE_INVALID, SEAL_KEY_WRAP },
+		{ 64, true, true, CKR_OK, SEAL_KEY_WRAP },
+		{ 20, false, true, CKR_OK, SEAL_KEY_WRAP_AND_OAEP },
+		{ 20, true, true, CKR_OK, SEAL_KEY_WRAP_AND_OAEP },
+		{ 20, true, false, CKR_OK, SEAL_KEY_WRAP },
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		Craton__Object *object =
@@ -165,8 +153,7 @@ static void odd_closed_secrets_are_sealed_by_oaep(void)
 		object_set_bool(object, CKA_DERIVE, cases[i].derives);
 		struct plan_token token = { .traits = softhsm,
 			                    .is_trusted = true,
-			                    .has_pair = cases[i].has_pair,
-			                    .cluster_level = cases[i].cluster_level };
+			                    .has_pair = cases[i].has_pair };
 		CHECK_EQUAL(plan_seal(&token, object, &way), cases[i].rv);
 		CHECK_EQUAL(way.format, cases[i].format);
 		object_free(object);
@@ -200,6 +187,5 @@ static void ec_keys_are_opened_with_their_point_where_it_is_wanted(void)
 TESTS("backend: plan", SAY(only_uses_of_the_type_are_named),
       SAY(uses_that_are_not_allowed_are_named_false),
       SAY(closed_keys_name_trust_only_under_a_trusted_key),
-      SAY(data_is_encrypted_only_after_the_gate_has_opened),
       SAY(odd_secrets_are_sealed_as_the_token_allows), SAY(odd_closed_secrets_are_sealed_by_oaep),
       SAY(ec_keys_are_opened_with_their_point_where_it_is_wanted))

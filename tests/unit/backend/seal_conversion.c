@@ -11,7 +11,6 @@
 #include "common/base/id.h"
 #include "common/cryptoki/key/key_state.h"
 #include "common/messages/bytes.h"
-#include "common/wire/levels.h"
 #include "tests/unit/backend/house.h"
 #include "tools/commands/replace/other_tokens.h"
 #include <openssl/evp.h>
@@ -182,7 +181,6 @@ static void open_domains(void)
 	expect_result(token_open(&config, &token, &complaint), ERR_OK);
 	for (unsigned i = 0; i < DOMAIN_COUNT; i++) {
 		expect_result(domain_open_number(token, i + 1, &domains[i], &complaint), ERR_OK);
-		domain_set_cluster_level(domains[i], SEAL_ENCRYPTED_LEVEL);
 	}
 
 	CK_FUNCTION_LIST *p11 = token_functions(token);
@@ -206,15 +204,13 @@ static void close_domains(void)
 
 /* ---- Objects */
 
-/* Imports the first `size` bytes of the pattern, as a node does at this cluster `level`. */
-static Craton__Object *import_value(Craton__Object *object, size_t size, uint32_t level)
+/* Imports the first `size` bytes of the pattern. */
+static Craton__Object *import_value(Craton__Object *object, size_t size)
 {
 	struct attribute_list secret = { 0 };
 	CHECK_EQUAL(attribute_list_set(&secret, CKA_VALUE, pattern, size), ERR_OK);
 
-	domain_set_cluster_level(domains[OLD], level);
 	CHECK_EQUAL(seal_import(domains[OLD], &secret, object), CKR_OK);
-	domain_set_cluster_level(domains[OLD], SEAL_ENCRYPTED_LEVEL);
 
 	attribute_list_finish(&secret);
 	return object;
@@ -222,7 +218,7 @@ static Craton__Object *import_value(Craton__Object *object, size_t size, uint32_
 
 static Craton__Object *import_secret(struct kind kind, size_t size)
 {
-	return import_value(object_new(kind), size, SEAL_ENCRYPTED_LEVEL);
+	return import_value(object_new(kind), size);
 }
 
 /* Seals exactly `value`, as a token does that keeps lengths. A part for RSA-OAEP is random, like
@@ -383,6 +379,41 @@ static void expect_refusal(enum test_domain from, enum test_domain to, Craton__O
 
 /* ---- Cases */
 
+static const enum seal_format *forced_format;
+
+typeof(plan_seal) __real_plan_seal, __wrap_plan_seal;
+
+CK_RV __wrap_plan_seal(const struct plan_token *abilities, const Craton__Object *object,
+                       struct seal_way *way)
+{
+	CK_RV rv = __real_plan_seal(abilities, object, way);
+	if (forced_format)
+		way->format = *forced_format;
+	return rv;
+}
+
+/* Imports a closed secret in a format that only earlier releases chose for its size. */
+static Craton__Object *import_as_released(size_t size, enum seal_format format)
+{
+	forced_format = &format;
+	Craton__Object *object = import_secret(closed_secret, size);
+	forced_format = nullptr;
+	return object;
+}
+
+/* Seals data as the releases up to 0.2.0 did. */
+static Craton__Object *wrap_data(size_t size)
+{
+	Craton__Object *object = object_new((struct kind){ .class = CKO_DATA });
+	CK_SESSION_HANDLE session;
+	CU_ASSERT_EQUAL_FATAL(token_borrow(token, &session), CKR_OK);
+	CHECK_EQUAL(seal_value(domains[OLD], session, SEAL_OPEN, &(struct bytes){ pattern, size },
+	                       object),
+	            CKR_OK);
+	token_return(token, session, CKR_OK);
+	return object;
+}
+
 static void keys_keep_their_bytes_and_are_not_read(void)
 {
 	struct pair rsa, ec;
@@ -396,11 +427,11 @@ static void keys_keep_their_bytes_and_are_not_read(void)
 	Craton__Object *keys[] = {
 		object_copy(rsa.private),
 		object_copy(ec.private),
-		import_value(useless, 32, 1),
+		import_value(useless, 32),
 		import_secret((struct kind){ CKO_SECRET_KEY, CKK_AES, false, false }, 16),
 		import_secret(open_secret, 20),
 		import_secret(closed_secret, 1000),
-		import_value(object_new(closed_secret), 20, 1),
+		import_as_released(20, SEAL_KEY_WRAP),
 		make_foreign_ec_key(true),
 		NULL,
 	};
@@ -422,7 +453,7 @@ static void odd_lengths_stay_exact(void)
 	expect_same_bytes(OLD, import_secret(closed_secret, 20), SEAL_KEY_WRAP_AND_OAEP);
 	expect_exact_secret(import_secret(closed_secret, 1), 1, both);
 	expect_exact_secret(import_secret(closed_secret, 470), 470, oaep);
-	expect_exact_secret(import_value(object_new(closed_secret), 20, SEAL_OAEP_LEVEL), 20, oaep);
+	expect_exact_secret(import_as_released(20, SEAL_OAEP), 20, oaep);
 
 	expect_exact_secret(make_foreign_secret(OLD, closed_secret, 20), 20, both);
 	expect_exact_secret(make_foreign_secret(OLD, closed_secret, 100), 100, oaep);
@@ -430,7 +461,7 @@ static void odd_lengths_stay_exact(void)
 
 	Craton__Object *unchecked = object_new(closed_secret);
 	object_set_bytes(unchecked, CKA_CHECK_VALUE, "", 0);
-	expect_exact_secret(import_value(unchecked, 100, SEAL_OAEP_LEVEL), 100, oaep);
+	expect_exact_secret(import_value(unchecked, 100), 100, oaep);
 }
 
 static void length_that_cannot_be_kept_is_refused(void)
@@ -484,7 +515,7 @@ static void data_objects_keep_their_value_and_format(void)
 	static const size_t sizes[] = { 0, 5, sizeof pattern };
 	const struct kind data = { .class = CKO_DATA };
 	for (size_t i = 0; i < COUNT(sizes); i++) {
-		expect_value(import_value(object_new(data), sizes[i], 1), sizes[i]);
+		expect_value(wrap_data(sizes[i]), sizes[i]);
 		expect_value(import_secret(data, sizes[i]), sizes[i]);
 	}
 

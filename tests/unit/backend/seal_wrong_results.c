@@ -11,7 +11,6 @@
 #include "common/base/array.h"
 #include "common/base/path.h"
 #include "common/messages/bytes.h"
-#include "common/wire/levels.h"
 #include "tests/unit/backend/workshop.h"
 #include <unistd.h>
 
@@ -437,15 +436,12 @@ static void damaged_session_key_is_not_stored_or_reported(void)
 	CU_ASSERT_EQUAL(key_cache_list_damaged(shop.key_cache, NULL, 0), 0);
 }
 
-static void data_object_keeps_its_value_in_both_formats(void)
+static void data_object_keeps_its_value(void)
 {
 	subject = (struct subject){ { .class = CKO_DATA }, .size = 40 };
-	for (uint32_t level = SEAL_ENCRYPTED_LEVEL - 1; level <= SEAL_ENCRYPTED_LEVEL; level++) {
-		domain_set_cluster_level(shop.domain, level);
-		sweep(import_pattern, check_data);
-		make_source(import_pattern);
-		sweep(read_source, check_read);
-	}
+	sweep(import_pattern, check_data);
+	make_source(import_pattern);
+	sweep(read_source, check_read);
 }
 
 static void cache_never_gets_a_wrong_key(void)
@@ -639,7 +635,6 @@ static void open_token(void)
 	house->count = 1;
 	shop.domain = house->domains[0];
 	shop.key_cache = key_cache_create(shop.domain, 20);
-	domain_set_cluster_level(shop.domain, SEAL_ENCRYPTED_LEVEL);
 }
 
 static void close_token(void)
@@ -654,10 +649,9 @@ TESTS_WITH("seals/wrong_results", open_token, close_token,
            SAY(generated_and_loaded_pair_fits_its_public_key),
            SAY(unwrapped_and_derived_keys_have_the_right_value),
            SAY(copied_and_closed_keys_keep_their_value),
-           SAY(damaged_session_key_is_not_stored_or_reported),
-           SAY(data_object_keeps_its_value_in_both_formats), SAY(cache_never_gets_a_wrong_key),
-           SAY(conversion_keeps_a_key_without_check_value), SAY(extract_places_no_wrong_key),
-           SAY(lasting_fault_stores_nothing), SAY(wrong_hmac_is_no_wrong_pin),
-           SAY(damaged_key_is_told_from_unsupported_key),
+           SAY(damaged_session_key_is_not_stored_or_reported), SAY(data_object_keeps_its_value),
+           SAY(cache_never_gets_a_wrong_key), SAY(conversion_keeps_a_key_without_check_value),
+           SAY(extract_places_no_wrong_key), SAY(lasting_fault_stores_nothing),
+           SAY(wrong_hmac_is_no_wrong_pin), SAY(damaged_key_is_told_from_unsupported_key),
            SAY(sound_key_is_not_blamed_for_a_wrong_token),
            SAY(enrolment_stores_no_wrong_domain_key))

@@ -251,7 +251,6 @@ static void check_domain(const char *rules, enum domain_level level)
 	check_done(house_enrol(&first, &second, so_pin, &complaint), &complaint);
 	for (size_t i = 0; i < house.count; i++) {
 		check_done(domain_open(open_token(i), &house.domains[i], &complaint), &complaint);
-		domain_set_cluster_level(house.domains[i], 2);
 		CHECK_EQUAL(domain_level(house.domains[i]), level);
 		CHECK_EQUAL(domain_has_pair(house.domains[i]), true);
 	}

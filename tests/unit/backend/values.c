@@ -4,6 +4,7 @@
 #include "backend/key/length.h"
 #include "backend/key/make/plan.h"
 #include "backend/key/format/rfc5649.h"
+#include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
 #include "backend/key/wrap.h"
 #include "common/base/array.h"
@@ -46,20 +47,19 @@ static void leave_member(void)
 }
 
 /* The stand-in's rules hold for the whole process, so one token is open at a time. */
-static void use_member_with(enum member member, uint32_t level, const char *rules)
+static void use_member_with(enum member member, const char *rules)
 {
 	struct complaint complaint = { "" };
 	leave_member();
 	setenv("CRATON_STANDIN", rules, 1);
 	CU_ASSERT_EQUAL_FATAL(token_open(&configs[member], &token, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL_FATAL(domain_open(token, &shop.domain, &complaint), ERR_OK);
-	domain_set_cluster_level(shop.domain, level);
 	shop.key_cache = key_cache_create(shop.domain, 20);
 }
 
-static void use_member(enum member member, uint32_t level)
+static void use_member(enum member member)
 {
-	use_member_with(member, level, member == OTHER ? STRICT_RULES : "");
+	use_member_with(member, member == OTHER ? STRICT_RULES : "");
 }
 
 static const char *get_variable(const char *name)
@@ -168,10 +168,10 @@ static void data_of_any_size_opens_on_both_tokens(void)
 	static const size_t sizes[] = { 0, 1, 300, 5000, ATTRIBUTE_SIZE_MAX };
 	Craton__Object *objects[COUNT(sizes)];
 	for (enum member maker = SOFTHSM; maker < MEMBER_COUNT; maker++) {
-		use_member(maker, 3);
+		use_member(maker);
 		for (size_t i = 0; i < COUNT(sizes); i++)
 			objects[i] = import_pattern(data_kind, sizes[i]);
-		use_member(maker == SOFTHSM ? OTHER : SOFTHSM, 3);
+		use_member(maker == SOFTHSM ? OTHER : SOFTHSM);
 		for (size_t i = 0; i < COUNT(sizes); i++) {
 			check_attribute(objects[i], CKA_VALUE, pattern, sizes[i]);
 			object_free(objects[i]);
@@ -181,7 +181,7 @@ static void data_of_any_size_opens_on_both_tokens(void)
 
 static void equal_data_is_encrypted_under_different_keys(void)
 {
-	use_member(SOFTHSM, 3);
+	use_member(SOFTHSM);
 	Craton__Object *first = import_pattern(data_kind, 64),
 		       *second = import_pattern(data_kind, 64);
 	const ProtobufCBinaryData *a = &first->sealed->wrapped, *b = &second->sealed->wrapped;
@@ -191,35 +191,33 @@ static void equal_data_is_encrypted_under_different_keys(void)
 	object_free(second);
 }
 
+/* Seals data as the releases up to 0.2.0 did. */
+static Craton__Object *wrap_data(size_t size)
+{
+	Craton__Object *object = object_new(data_kind);
+	CK_SESSION_HANDLE session;
+	CU_ASSERT_EQUAL_FATAL(token_borrow(token, &session), CKR_OK);
+	CHECK_EQUAL(seal_value(shop.domain, session, SEAL_OPEN, &(struct bytes){ pattern, size },
+	                       object),
+	            CKR_OK);
+	token_return(token, session, CKR_OK);
+	return object;
+}
+
 static void short_data_of_the_older_format_opens_on_both_tokens(void)
 {
 	static const size_t sizes[] = { 0, 5, 16, 237 };
 	Craton__Object *objects[COUNT(sizes)];
 	for (enum member maker = SOFTHSM; maker < MEMBER_COUNT; maker++) {
-		use_member(maker, 2);
+		use_member(maker);
 		for (size_t i = 0; i < COUNT(sizes); i++)
-			objects[i] = import_pattern(data_kind, sizes[i]);
-		use_member(maker == SOFTHSM ? OTHER : SOFTHSM, 2);
+			objects[i] = wrap_data(sizes[i]);
+		use_member(maker == SOFTHSM ? OTHER : SOFTHSM);
 		for (size_t i = 0; i < COUNT(sizes); i++) {
 			CHECK_EQUAL(objects[i]->sealed->format, SEAL_KEY_WRAP);
 			check_attribute(objects[i], CKA_VALUE, pattern, sizes[i]);
 			object_free(objects[i]);
 		}
-	}
-}
-
-static void data_is_never_sealed_by_a_token_that_cannot_open_it(void)
-{
-	static const size_t sizes[] = { 300, 5000 };
-	use_member(OTHER, 2);
-	for (size_t i = 0; i < COUNT(sizes); i++) {
-		Craton__Object *object = object_new(data_kind);
-		CK_RV rv = import_value(object, sizes[i]);
-		if (rv == CKR_OK)
-			check_attribute(object, CKA_VALUE, pattern, sizes[i]);
-		else
-			CHECK_EQUAL(rv, CKR_FUNCTION_NOT_SUPPORTED);
-		object_free(object);
 	}
 }
 
@@ -230,10 +228,10 @@ static void imported_secret_is_read_and_used_on_both_tokens(void)
 	static const size_t sizes[] = { 32, 33, 70, 239 };
 	Craton__Object *keys[COUNT(sizes)];
 	for (enum member maker = SOFTHSM; maker < MEMBER_COUNT; maker++) {
-		use_member(maker, 3);
+		use_member(maker);
 		for (size_t i = 0; i < COUNT(sizes); i++)
 			keys[i] = import_pattern(GENERIC(OPEN_KEY), sizes[i]);
-		use_member(maker == SOFTHSM ? OTHER : SOFTHSM, 3);
+		use_member(maker == SOFTHSM ? OTHER : SOFTHSM);
 		for (size_t i = 0; i < COUNT(sizes); i++) {
 			CHECK_EQUAL(number_of(keys[i], CKA_VALUE_LEN), sizes[i]);
 			check_attribute(keys[i], CKA_VALUE, pattern, sizes[i]);
@@ -245,7 +243,7 @@ static void imported_secret_is_read_and_used_on_both_tokens(void)
 
 static void generated_secret_is_read_from_a_strict_token(void)
 {
-	use_member(OTHER, 3);
+	use_member(OTHER);
 	for (size_t size = 32; size <= 33; size++) {
 		Craton__Object *key;
 		struct buf value;
@@ -273,7 +271,7 @@ static void ec_key_is_imported_and_its_shared_secret_is_read(void)
 	static const uint8_t one[32] = { [31] = 1 };
 	CK_ECDH1_DERIVE_PARAMS parameter = { CKD_NULL, 0, NULL, 65, base_point };
 	struct attribute_list secret = { 0 };
-	use_member(OTHER, 3);
+	use_member(OTHER);
 	Craton__Object *key = object_new((struct kind){ CKO_PRIVATE_KEY, CKK_EC, OPEN_KEY }),
 		       *shared = object_new(GENERIC(OPEN_KEY));
 	object_set_bytes(key, CKA_EC_PARAMS, curve_p256.data, curve_p256.size);
@@ -317,7 +315,7 @@ static void rsa_key_is_imported_and_its_numbers_are_read(void)
 	};
 	struct attribute_list secret = { 0 };
 	uint8_t number[256];
-	use_member(OTHER, 3);
+	use_member(OTHER);
 	EVP_PKEY *pair = EVP_RSA_gen(2048);
 	Craton__Object *key = object_new((struct kind){ CKO_PRIVATE_KEY, CKK_RSA, OPEN_KEY });
 	object_set_bytes(key, CKA_MODULUS, number, get_number(pair, OSSL_PKEY_PARAM_RSA_N, number));
@@ -352,7 +350,7 @@ static CK_ULONG count_objects(void)
 
 static void transfer_leaves_no_key_in_the_token(void)
 {
-	use_member(OTHER, 3);
+	use_member(OTHER);
 	CK_ULONG before = count_objects();
 	Craton__Object *key = import_pattern(GENERIC(OPEN_KEY), 240);
 	check_attribute(key, CKA_VALUE, pattern, 240);
@@ -364,7 +362,7 @@ static void sensitive_key_is_not_read_from_a_strict_token(void)
 {
 	const struct kind kinds[] = { GENERIC(CLOSED_KEY), GENERIC(true, true),
 		                      GENERIC(false, false) };
-	use_member(OTHER, 3);
+	use_member(OTHER);
 	for (size_t i = 0; i < COUNT(kinds); i++) {
 		struct buf read;
 		buf_init(&read, RESULT_MAX);
@@ -420,11 +418,11 @@ static void odd_secret_is_wrapped_exactly_on_both_tokens(void)
 {
 	static const size_t sizes[] = { 5, 20, 70 };
 	for (size_t i = 0; i < COUNT(sizes); i++) {
-		use_member(i % 2 ? OTHER : SOFTHSM, 3);
+		use_member(i % 2 ? OTHER : SOFTHSM);
 		Craton__Object *wrapping_key = import_wrapping_key(),
 			       *key = import_pattern(GENERIC(true, true), sizes[i]);
 		for (enum member member = SOFTHSM; member < MEMBER_COUNT; member++) {
-			use_member(member, 3);
+			use_member(member);
 			check_wrapping(wrapping_key, key, sizes[i]);
 		}
 		object_free(wrapping_key);
@@ -454,7 +452,7 @@ static Craton__Object *unwrap_pattern(struct kind kind, size_t size, size_t zero
 static void unwrapped_secret_has_its_exact_length(void)
 {
 	for (enum member member = SOFTHSM; member < MEMBER_COUNT; member++) {
-		use_member(member, 3);
+		use_member(member);
 		Craton__Object *key = unwrap_pattern(GENERIC(OPEN_KEY), 20, 0, 0);
 		CHECK_EQUAL(number_of(key, CKA_VALUE_LEN), 20);
 		check_attribute(key, CKA_VALUE, pattern, 20);
@@ -467,7 +465,7 @@ static void unwrapped_secret_has_its_exact_length(void)
 static void padded_wrapping_is_cut_to_the_length_in_the_template(void)
 {
 	for (enum member member = SOFTHSM; member < MEMBER_COUNT; member++) {
-		use_member(member, 3);
+		use_member(member);
 		bool seals_closed = member == SOFTHSM || !is_standin();
 		Craton__Object *zeros = unwrap_pattern(GENERIC(true, !seals_closed), 70, 2, 70),
 			       *other_bytes = unwrap_pattern(GENERIC(CLOSED_KEY), 40, 0, 35);
@@ -498,9 +496,10 @@ static size_t measure_loaded(const Craton__Object *object)
 	return size;
 }
 
-static Craton__Object *allow_derive_later(uint32_t level)
+static Craton__Object *allow_derive_later(bool has_pair)
 {
-	use_member(SOFTHSM, level);
+	use_member(SOFTHSM);
+	domain_allow_pair(shop.domain, has_pair);
 	Craton__Object *before = object_new(GENERIC(CLOSED_KEY));
 	object_set_bool(before, CKA_DERIVE, false);
 	CU_ASSERT_EQUAL_FATAL(import_value(before, 35), CKR_OK);
@@ -522,7 +521,7 @@ static CK_RV change_flag(const Craton__Object *before, CK_ATTRIBUTE_TYPE type, b
 
 static void use_with_which_the_key_would_not_load_is_refused(void)
 {
-	use_member(SOFTHSM, 3);
+	use_member(SOFTHSM);
 	Craton__Object *key = object_new(GENERIC(CLOSED_KEY));
 	Craton__Object *unloadable = object_new(GENERIC(CLOSED_KEY));
 	object_set_bool(key, CKA_DERIVE, false);
@@ -531,7 +530,7 @@ static void use_with_which_the_key_would_not_load_is_refused(void)
 	CU_ASSERT_EQUAL_FATAL(import_value(key, 32), CKR_OK);
 	CU_ASSERT_EQUAL_FATAL(import_value(unloadable, 32), CKR_OK);
 
-	use_member_with(SOFTHSM, 3, "unwrap-refuses=derive");
+	use_member_with(SOFTHSM, "unwrap-refuses=derive");
 	CHECK_EQUAL(change_flag(key, CKA_DERIVE, true), CKR_ATTRIBUTE_VALUE_INVALID);
 	CHECK_EQUAL(change_flag(key, CKA_VERIFY, true), CKR_OK);
 	CHECK_EQUAL(change_flag(unloadable, CKA_VERIFY, true), CKR_FUNCTION_NOT_SUPPORTED);
@@ -542,9 +541,9 @@ static void use_with_which_the_key_would_not_load_is_refused(void)
 
 static void closed_secret_is_exact_when_derive_is_allowed_later(void)
 {
-	Craton__Object *key = allow_derive_later(3);
+	Craton__Object *key = allow_derive_later(true);
 	CHECK_EQUAL(measure_loaded(key), 35);
-	use_member(OTHER, 3); /* without the RSA pair */
+	use_member(OTHER); /* without the RSA pair */
 	check_hmac(key, pattern, 35);
 	object_free(key);
 }
@@ -563,10 +562,10 @@ static bool is_nss(void)
 
 static void secret_that_was_sealed_padded_is_cut_or_marked(void)
 {
-	Craton__Object *key = allow_derive_later(2);
+	Craton__Object *key = allow_derive_later(false);
 	CHECK_EQUAL(measure_loaded(key), 0);
 	check_hmac(key, pattern, 35);
-	use_member(OTHER, 3);
+	use_member(OTHER);
 	CHECK_EQUAL(measure_loaded(key), is_nss() ? 35 : 0);
 	check_hmac(key, pattern, 35);
 	object_free(key);
@@ -616,7 +615,7 @@ static void token_that_ignores_the_length_cuts_by_each_derivation_it_has(void)
 	struct physical template_ = { .count = 0 };
 	struct buf wrapped;
 	CK_SESSION_HANDLE session;
-	use_member(OTHER, 3);
+	use_member(OTHER);
 	struct module module = *token_module(token);
 	CK_FUNCTION_LIST functions = *module.p11;
 	functions.C_UnwrapKey = unwrap_without_length;
@@ -672,12 +671,12 @@ static void check_value_is_the_same_on_both_tokens(void)
 {
 	uint8_t digest[EVP_MAX_MD_SIZE];
 	CU_ASSERT_FATAL(EVP_Q_digest(NULL, "SHA1", NULL, pattern, 35, digest, NULL) == 1);
-	use_member(SOFTHSM, 3);
+	use_member(SOFTHSM);
 	Craton__Object *reference = import_wrapping_key();
 	/* SoftHSM's own */
 	const uint8_t *aes_check = object_get(reference, CKA_CHECK_VALUE)->value.data;
 	for (enum member member = SOFTHSM; member < MEMBER_COUNT; member++) {
-		use_member(member, 3);
+		use_member(member);
 		Craton__Object *keys[4] = {
 			import_wrapping_key(),
 			unwrap_pattern((struct kind){ CKO_SECRET_KEY, CKK_AES, CLOSED_KEY }, 32, 0,
@@ -702,7 +701,7 @@ static void des_key_gets_its_parity_bits(void)
 		corrected[i] = (uint8_t)((pattern[i] & 0xfe) |
 		                         !__builtin_parity(pattern[i] & 0xfeu));
 	CU_ASSERT_FATAL(memcmp(corrected, pattern, sizeof corrected) != 0);
-	use_member(SOFTHSM, 3);
+	use_member(SOFTHSM);
 	Craton__Object *des = import_pattern((struct kind){ CKO_SECRET_KEY, CKK_DES3, OPEN_KEY },
 	                                     sizeof corrected);
 	Craton__Object *aes = import_pattern((struct kind){ CKO_SECRET_KEY, CKK_AES, OPEN_KEY },
@@ -720,7 +719,7 @@ static void derived_aes_key_has_the_check_value_of_its_value(void)
 	CK_KEY_DERIVATION_STRING_DATA data = { pattern, 32 };
 	struct attribute_list secret = { 0 };
 	struct buf value;
-	use_member(SOFTHSM, 3);
+	use_member(SOFTHSM);
 	buf_init(&value, RESULT_MAX);
 	const struct kind kind = { CKO_SECRET_KEY, CKK_AES, OPEN_KEY };
 	Craton__Object *base_key = import_pattern(kind, 32), *derived = object_new(kind),
@@ -748,7 +747,7 @@ static void derived_aes_key_has_the_check_value_of_its_value(void)
 static void wrong_check_value_is_refused_on_both_tokens(void)
 {
 	for (enum member member = SOFTHSM; member < MEMBER_COUNT; member++) {
-		use_member(member, 3);
+		use_member(member);
 		Craton__Object *key =
 			object_new((struct kind){ CKO_SECRET_KEY, CKK_AES, CLOSED_KEY });
 		object_set_bytes(key, CKA_CHECK_VALUE, "abc", 3);
@@ -791,10 +790,10 @@ static void unwrapped_ec_key_has_its_public_key_and_signs_on_both_tokens(void)
 		size_t size = (size_t)i2d_PUBKEY(pair, &info);
 		struct buf signature;
 		buf_init(&signature, RESULT_MAX);
-		use_member(i % 2 ? OTHER : SOFTHSM, 3);
+		use_member(i % 2 ? OTHER : SOFTHSM);
 		Craton__Object *key = unwrap_ec_key(pair);
 		CU_ASSERT_TRUE(has_attribute(key, CKA_PUBLIC_KEY_INFO, info, size));
-		use_member(i % 2 ? SOFTHSM : OTHER, 3);
+		use_member(i % 2 ? SOFTHSM : OTHER);
 		CHECK_EQUAL(sign_with(shop.domain, key, CKM_ECDSA, (struct bytes){ pattern, 32 },
 		                      &signature),
 		            CKR_OK);
@@ -809,7 +808,6 @@ TESTS_WITH("backend: values", create_domain, remove_domain,
            SAY(data_of_any_size_opens_on_both_tokens),
            SAY(equal_data_is_encrypted_under_different_keys),
            SAY(short_data_of_the_older_format_opens_on_both_tokens),
-           SAY(data_is_never_sealed_by_a_token_that_cannot_open_it),
            SAY(imported_secret_is_read_and_used_on_both_tokens),
            SAY(generated_secret_is_read_from_a_strict_token),
            SAY(ec_key_is_imported_and_its_shared_secret_is_read),

@@ -236,23 +236,6 @@ static void index_is_recorded_only_for_the_present_era(void)
 	CHECK_EQUAL(read_backup_index(), index);
 }
 
-static void node_supplies_the_index_for_an_earlier_client_that_has_its_file(void)
-{
-	struct id id = id_random(), none = id_random();
-	struct backup_reader *reader = NULL;
-	uint64_t size;
-	begin_without_backups();
-	CU_ASSERT_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
-	CU_ASSERT_EQUAL(end(&id, 1766000000000, NULL), CKR_OK); /* the time of another file */
-	CHECK_EQUAL(read_backup_index(), 0);
-	CU_ASSERT_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
-	CU_ASSERT_FALSE(holds(fetch(&id, size), &none, &reader));
-	generate_token_key("later");
-	CU_ASSERT_EQUAL(end(&id, backup_reader_head(reader)->taken_ms, NULL), CKR_OK);
-	CHECK_EQUAL(read_backup_index(), backup_reader_head(reader)->index);
-	backup_reader_close(reader);
-}
-
 static void backup_time_of_the_future_counts_as_none(void)
 {
 	struct id id = id_random();
@@ -339,44 +322,6 @@ static void a_node_that_stops_ends_its_backups(void)
 	begin_without_backups();
 	reply_free(ask_begin(&id));
 	house_stop(&house);
-}
-
-static uint32_t take_format(uint32_t format_max)
-{
-	struct id id = id_random();
-	struct backup_reader *reader = NULL;
-	uint64_t size;
-	Craton__BackupBegin body = CRATON__BACKUP_BEGIN__INIT;
-	body.id = data_of(&id);
-	body.format_max = format_max;
-	REQUEST(BACKUP_BEGIN, backup_begin, body);
-	reply_free(talk_ask(&talk, &request));
-	CU_ASSERT_EQUAL_FATAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
-	CU_ASSERT_EQUAL_FATAL(backup_reader_open(fetch(&id, size), &reader, NULL), ERR_OK);
-	uint32_t format = backup_reader_head(reader)->format;
-	backup_reader_close(reader);
-	return format;
-}
-
-static void backup_has_the_format_that_its_client_reads(void)
-{
-	begin_without_backups();
-	CHECK_EQUAL(take_format(0), BACKUP_FORMAT_FIRST);
-	CHECK_EQUAL(take_format(BACKUP_FORMAT), BACKUP_FORMAT);
-}
-
-static void a_cluster_of_an_older_version_is_backed_up_without_a_note(void)
-{
-	struct id id = id_random();
-	uint64_t size;
-	Craton__Fault fault;
-	fake_keep_gate_closed();
-	house_keep_gate_closed();
-	begin_without_backups();
-	CU_ASSERT_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
-	CU_ASSERT_EQUAL(end(&id, 1766000000000, &fault), CKR_OK);
-	CU_ASSERT_EQUAL(last_ms(), 0);
-	CHECK_EQUAL(take_format(BACKUP_FORMAT), BACKUP_FORMAT_FIRST);
 }
 
 /* ---- `craton backup follow` */
@@ -678,15 +623,6 @@ static void abandoned_job_is_shown_while_its_lost_backup_is_the_latest(void)
 	CHECK_EQUAL(count_shown(0, 2 * BACKUP_FAILURE_SHOWN_MS, index - 1), 0);
 }
 
-static void failure_is_not_recorded_before_the_gate_opens(void)
-{
-	fake_keep_gate_closed();
-	house_keep_gate_closed();
-	begin_without_backups();
-	report_failure((char[]){ "full" });
-	CHECK_EQUAL(read_failures()->n_backup_failures, 0);
-}
-
 static void tear_down(void)
 {
 	house_close(&house);
@@ -695,7 +631,6 @@ static void tear_down(void)
 TESTS_WITH("node backup", NULL, tear_down, SAY(a_fetched_backup_is_forgotten_and_its_time_noted),
            SAY(a_backup_holds_the_keys_and_is_authenticated_by_the_token),
            SAY(index_is_recorded_only_for_the_present_era),
-           SAY(node_supplies_the_index_for_an_earlier_client_that_has_its_file),
            SAY(backup_of_a_former_domain_is_not_recorded),
            SAY(backup_time_of_the_future_counts_as_none),
            SAY(too_many_backups_are_refused_until_one_has_gone),
@@ -712,7 +647,4 @@ TESTS_WITH("node backup", NULL, tear_down, SAY(a_fetched_backup_is_forgotten_and
            SAY(backup_beside_a_failing_job_counts_until_its_folder_loses_more),
            SAY(abandoned_job_is_shown_while_its_lost_backup_is_the_latest),
            SAY(cause_of_a_failure_is_escaped_and_cut),
-           SAY(failure_of_another_era_or_of_an_abandoned_job_is_not_shown),
-           SAY(backup_has_the_format_that_its_client_reads),
-           SAY(a_cluster_of_an_older_version_is_backed_up_without_a_note),
-           SAY(failure_is_not_recorded_before_the_gate_opens))
+           SAY(failure_of_another_era_or_of_an_abandoned_job_is_not_shown))

@@ -1,5 +1,4 @@
-/* The node's own part in records and revocations: the forms of a key, root's room below level 4,
- * and who may forget. */
+/* The node's own part in records and revocations: the forms of a key, and who may forget. */
 #include "node/propose.h"
 #include "node/request/change.h"
 #include "store/cluster/certificates.h"
@@ -12,16 +11,6 @@
 
 #define DONE CRATON__FAULT__FAULT_NONE
 #define REFUSED CRATON__FAULT__FAULT_REFUSED
-
-static _Atomic uint32_t seen_level = LEVEL_KNOWN; /* by the handlers */
-
-uint32_t __wrap_directory_level(struct directory *directory);
-uint32_t __real_directory_level(struct directory *directory);
-uint32_t __wrap_directory_level(struct directory *directory)
-{
-	uint32_t level = __real_directory_level(directory);
-	return level < seen_level ? level : seen_level;
-}
 
 struct written_key {
 	struct certificate_summary summary;
@@ -135,16 +124,14 @@ static void revocation_stores_the_usual_form_and_the_recorded_ones(void)
 	doors_close();
 }
 
-static void key_revoked_in_another_form_is_not_recorded_at_either_level(void)
+static void key_revoked_in_another_form_is_not_recorded(void)
 {
 	doors_open(0, 0);
 	EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
 	CHECK_EQUAL(
 		revoke_key(NULL, write_key("client:old", key, "hybrid", "named_curve"), BY_HASH),
 		DONE);
-	for (seen_level = CERTIFICATES_LEVEL; seen_level <= KEY_FORMS_LEVEL; seen_level++)
-		CHECK_EQUAL(record_key(write_key("client:new", key, "compressed", "named_curve")),
-		            REFUSED);
+	CHECK_EQUAL(record_key(write_key("client:new", key, "compressed", "named_curve")), REFUSED);
 	EVP_PKEY_free(key);
 	doors_close();
 }
@@ -228,47 +215,10 @@ static void only_root_forgets_a_revocation(void)
 	doors_close();
 }
 
-static void fill_list(unsigned count)
-{
-	struct written_key keys[REVOCATION_TARGETS_MAX];
-	Craton__CertificateInfo messages[REVOCATION_TARGETS_MAX], *targets[REVOCATION_TARGETS_MAX];
-	Craton__CertificatesRevoked change = CRATON__CERTIFICATES_REVOKED__INIT;
-	Craton__Event event = EVENT_OF(CERTIFICATES_REVOKED, certificates_revoked, &change);
-	change.targets = targets;
-	while (count) {
-		for (change.n_targets = 0; count && change.n_targets < REVOCATION_TARGETS_MAX;
-		     change.n_targets++) {
-			size_t i = change.n_targets;
-			keys[i] = make_hash("client:made-up", count--);
-			messages[i] = certificate_summary_message(&keys[i].summary);
-			targets[i] = &messages[i];
-		}
-		CHECK_EQUAL(node_propose(house.node, NULL, &event, DEADLINE_NEVER), ERR_OK);
-	}
-}
-
-static void last_entries_are_for_root_below_level_4(void)
-{
-	const unsigned unused = 20000;
-	doors_open(0, 0);
-	struct tls *admin = test_authority_tls(house.authority, IDENTITY_ADMIN, "alice");
-	CHECK_EQUAL(forget_all(NULL), DONE);
-	CHECK_EQUAL(record_key(make_hash("client:recorded", unused)), DONE);
-	fill_list(10998);
-	seen_level = CERTIFICATES_LEVEL;
-	CHECK_EQUAL(revoke_key(admin, make_hash("client:web", unused + 1), BY_HASH), DONE);
-	CHECK_EQUAL(revoke_key(admin, make_hash("client:web", unused + 2), BY_HASH), REFUSED);
-	CHECK_EQUAL(revoke_key(admin, make_hash("client:recorded", unused), BY_HASH), DONE);
-	CHECK_EQUAL(revoke_key(NULL, make_hash("admin:alice", 0), BY_IDENTITY), DONE);
-	seen_level = LEVEL_KNOWN;
-	tls_destroy(admin);
-	doors_close();
-}
-
 TESTS_WITH("node: certificate_entries", NULL, the_end,
            SAY(revocation_stores_the_usual_form_and_the_recorded_ones),
-           SAY(key_revoked_in_another_form_is_not_recorded_at_either_level),
+           SAY(key_revoked_in_another_form_is_not_recorded),
            SAY(record_cannot_claim_another_key_as_its_form),
            SAY(majority_is_kept_for_another_form_and_another_name_of_a_nodes_key),
            SAY(library_excludes_a_node_by_another_form_after_a_flood_of_keys),
-           SAY(only_root_forgets_a_revocation), SAY(last_entries_are_for_root_below_level_4))
+           SAY(only_root_forgets_a_revocation))

@@ -6,7 +6,7 @@
 
 #define CHECK_SIZE 3
 
-static atomic_bool refuses_digests, are_unlike, is_gate_closed;
+static atomic_bool refuses_digests, are_unlike;
 
 CK_RV intercept_token_call(const char *function)
 {
@@ -15,18 +15,11 @@ CK_RV intercept_token_call(const char *function)
 }
 
 bool __wrap_proofs_are_tokens_unlike(const struct node *node);
-uint32_t __real_domain_cluster_level(const struct domain *domain);
-uint32_t __wrap_domain_cluster_level(const struct domain *domain);
 
 bool __wrap_proofs_are_tokens_unlike(const struct node *node)
 {
 	(void)node;
 	return are_unlike;
-}
-
-uint32_t __wrap_domain_cluster_level(const struct domain *domain)
-{
-	return is_gate_closed ? 2 : __real_domain_cluster_level(domain);
 }
 
 static void expect_check_value(CK_OBJECT_HANDLE key, const CK_BYTE *expected)
@@ -167,7 +160,7 @@ static void wrap_template_sees_the_check_value(void)
 /* ---- when the node defers */
 
 /* Of the second of two generic secrets. */
-static bool is_deferred(bool knows_deferred_check, bool is_token)
+static bool is_deferred(bool is_token)
 {
 	Craton__GenerateKey body = CRATON__GENERATE_KEY__INIT;
 	Craton__Mechanism mechanism;
@@ -180,7 +173,6 @@ static bool is_deferred(bool knows_deferred_check, bool is_token)
 	body.attributes = template_.list;
 	body.n_attributes = template_.count;
 	REQUEST(GENERATE_KEY, generate_key, body);
-	request.knows_deferred_check = knows_deferred_check;
 	reply_free(talk_ask(&talk, &request));
 	Craton__Reply *reply = talk_ask(&talk, &request);
 	CU_ASSERT_EQUAL_FATAL(reply->body_case, CRATON__REPLY__BODY_CREATED);
@@ -195,16 +187,12 @@ static bool is_deferred(bool knows_deferred_check, bool is_token)
 	return defers;
 }
 
-static void check_value_is_deferred_only_if_library_and_members_can_compute_it(void)
+static void check_value_is_deferred_only_if_the_members_can_compute_it(void)
 {
-	CU_ASSERT_TRUE(is_deferred(true, false));
-	CU_ASSERT_FALSE(is_deferred(true, true));
-	CU_ASSERT_FALSE(is_deferred(false, false));
-	is_gate_closed = true;
-	CU_ASSERT_FALSE(is_deferred(true, false));
-	is_gate_closed = false;
+	CU_ASSERT_TRUE(is_deferred(false));
+	CU_ASSERT_FALSE(is_deferred(true));
 	are_unlike = true;
-	CU_ASSERT_FALSE(is_deferred(true, false));
+	CU_ASSERT_FALSE(is_deferred(false));
 	are_unlike = false;
 }
 
@@ -212,7 +200,7 @@ static void check_value_is_not_deferred_on_a_token_that_only_tells_it(void)
 {
 	restart_token();
 	refuses_digests = true;
-	CU_ASSERT_FALSE(is_deferred(true, false));
+	CU_ASSERT_FALSE(is_deferred(false));
 	refuses_digests = false;
 	restart_token();
 }
@@ -223,5 +211,5 @@ TESTS_WITH("deferred check values", library_open, library_close,
            SAY(search_finds_session_key_by_its_check_value),
            SAY(copies_and_changed_keys_have_the_check_value), SAY(emptied_check_value_stays_empty),
            SAY(check_value_in_a_template_is_compared), SAY(wrap_template_sees_the_check_value),
-           SAY(check_value_is_deferred_only_if_library_and_members_can_compute_it),
+           SAY(check_value_is_deferred_only_if_the_members_can_compute_it),
            SAY(check_value_is_not_deferred_on_a_token_that_only_tells_it))

@@ -1,23 +1,12 @@
 /* Requests to a node whose token has the copying mechanisms. */
 #include "node/rules/derivation.h"
-#include "store/level.h"
 #include "tests/unit/node/key_asks.h"
-#include <sys/param.h>
 
 #define CLOSED \
 	{ CKA_SENSITIVE, true }, \
 	{ \
 		CKA_EXTRACTABLE, false \
 	}
-
-static atomic_uint gate_level = LEVEL_KNOWN;
-
-typeof(directory_level) __real_directory_level, __wrap_directory_level;
-
-uint32_t __wrap_directory_level(struct directory *directory)
-{
-	return MIN(__real_directory_level(directory), gate_level);
-}
 
 static CK_RV concatenate_keys(Craton__ObjectRef *base, Craton__ObjectRef *second)
 {
@@ -96,21 +85,6 @@ static void key_created_with_derive_follows_the_setting(void)
 	reply_free(key.reply);
 }
 
-static void gain_and_setting_wait_for_the_gate(void)
-{
-	struct key key = make_key(true, FLAGS(CLOSED, { CKA_DERIVE, false }));
-	gate_level = COPYING_LEVEL - 1;
-	CHECK_EQUAL(set_flag(&key, CKA_DERIVE, true), CKR_ATTRIBUTE_READ_ONLY);
-	CHECK_EQUAL(rv_of(copy(&key.ref, FLAGS({ CKA_DERIVE, true }))), CKR_ATTRIBUTE_READ_ONLY);
-
-	Craton__Fault fault;
-	set_refusal(true, &fault);
-	CHECK_EQUAL(fault, CRATON__FAULT__FAULT_REFUSED);
-
-	gate_level = LEVEL_KNOWN;
-	reply_free(key.reply);
-}
-
 static void stop_node(void)
 {
 	house_close(&house);
@@ -119,5 +93,4 @@ static void stop_node(void)
 TESTS_WITH("node: derive_guard", begin, stop_node,
            SAY(changed_key_and_its_copy_serve_no_copying_mechanism),
            SAY(copy_that_gains_derive_serves_no_copying_mechanism),
-           SAY(key_created_with_derive_follows_the_setting),
-           SAY(gain_and_setting_wait_for_the_gate))
+           SAY(key_created_with_derive_follows_the_setting))

@@ -472,23 +472,6 @@ static void each_authority_is_approved_and_recorded_before_it_is_trusted(void)
 	buf_finish(&added);
 }
 
-/* The last test of this node: its gate stays closed. */
-static void export_behind_a_closed_gate_needs_contact_and_leaves_its_record(void)
-{
-	char *file = NULL;
-	house_stop(&house);
-	fake_keep_gate_closed();
-	house_keep_gate_closed();
-	begin_test();
-	unsigned proposals = fake_proposals();
-	CHECK_EQUAL(export_keys(&bob), NO_FAULT);
-	CHECK_EQUAL(fake_proposals(), proposals);
-	CHECK_EQUAL(spool_find_first(house.config.state_folder, &file), ERR_OK);
-	free(file);
-	while_wrapping = lose_majority;
-	CHECK_EQUAL(export_keys(&bob), REFUSED);
-}
-
 static void tear_down(void)
 {
 	house_close(&house);
@@ -508,5 +491,4 @@ TESTS_WITH("node: exports", NULL, tear_down,
            SAY(node_that_regains_contact_checks_the_reader_of_a_backup_again),
            SAY(backup_stays_until_its_download_can_be_recorded),
            SAY(minority_that_refuses_changes_tls_only_for_root),
-           SAY(each_authority_is_approved_and_recorded_before_it_is_trusted),
-           SAY(export_behind_a_closed_gate_needs_contact_and_leaves_its_record))
+           SAY(each_authority_is_approved_and_recorded_before_it_is_trusted))

@@ -29,7 +29,6 @@ static struct {
 	_Atomic int64_t disk_stall_ms;
 	bool out_of_contact, never_settles, stopped_in_time;
 	uint64_t heard, settled, since;
-	_Atomic uint32_t level;
 	unsigned barriers, waits;
 	struct consensus_node self;
 	struct consensus_peer peers[NODES_MAX];
@@ -205,35 +204,28 @@ void consensus_stop(struct consensus *consensus, deadline_ms deadline)
 	free(consensus);
 }
 
-static bool gate_stays_closed;
+static _Atomic uint32_t level_max = LEVEL_KNOWN;
 
-void fake_keep_gate_closed(void)
+void fake_limit_level(uint32_t level)
 {
-	gate_stays_closed = true;
+	level_max = level;
 }
 
-static bool opens_gate(const void *data, size_t size)
+static bool is_above_limit(const void *data, size_t size)
 {
 	Craton__Event *event = craton__event__unpack(NULL, size, data);
-	bool is_setting = event && event->change_case == CRATON__EVENT__CHANGE_SETTING_CHANGED;
-	bool opens = is_setting && strcmp(event->setting_changed->name, SETTING_LEVEL) == 0;
+	bool is_above = event && event->level > level_max;
 	if (event)
 		craton__event__free_unpacked(event, NULL);
-	return opens;
+	return is_above;
 }
 
 static void note_event(const void *data, size_t size)
 {
 	Craton__Event *event = craton__event__unpack(NULL, size, data);
 	fake.since = event ? event->since : 0;
-	fake.level = event ? event->level : 0;
 	if (event)
 		craton__event__free_unpacked(event, NULL);
-}
-
-uint32_t fake_level(void)
-{
-	return fake.level;
 }
 
 uint64_t fake_since(void)
@@ -274,7 +266,7 @@ void fake_commit_what_was_lost(void)
 enum err consensus_propose(struct consensus *consensus, const struct id *request, const void *data, size_t size,
                            deadline_ms deadline, uint64_t *index)
 {
-	if (gate_stays_closed && opens_gate(data, size))
+	if (is_above_limit(data, size))
 		return ERR_TIMEOUT;
 	pthread_mutex_lock(&fake.lock);
 	fake.deadline = deadline;

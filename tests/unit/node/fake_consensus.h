@@ -4,8 +4,8 @@
 
 /* Without a majority a proposal is ERR_TIMEOUT at once (nobody waits in a test), and nothing is applied. */
 void fake_majority(bool there_is_one);
-/* From here on the version gate can't be opened (store/level.h). Before a node starts. */
-void fake_keep_gate_closed(void);
+/* From here on a proposal that opens the version gate beyond `level` gets no majority (store/level.h). */
+void fake_limit_level(uint32_t level);
 /* What a proposal without a majority asked for is committed after all, as it may be once the others are back; and so it is to whoever
  * waits for a barrier. */
 void fake_commit_what_was_lost(void);
@@ -21,8 +21,6 @@ void fake_with_wait(void (*hook)(void));
 deadline_ms fake_deadline(void);
 /* As of when: the Event.since of what was proposed last. */
 uint64_t fake_since(void);
-/* The Event.level of the last proposal. */
-uint32_t fake_level(void);
 /* How often something was proposed. */
 unsigned fake_proposals(void);
 /* Without contact, yet with a majority: a barrier, which waits for it, succeeds. Without a majority there is no contact either. */

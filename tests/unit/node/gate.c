@@ -62,7 +62,7 @@ static void gate_corrects_a_node_that_went_back(void)
 	struct gate_next next = gate_next(&view);
 	CU_ASSERT_EQUAL(next.step, GATE_CORRECT);
 	CU_ASSERT_EQUAL(next.node->id, 3);
-	CU_ASSERT_STRING_EQUAL(gate_node_version(next.node), PROGRAM_VERSION_FIRST);
+	CU_ASSERT_STRING_EQUAL(gate_node_version(next.node), PROGRAM_VERSION_OLDER);
 }
 
 /* A clock that is set back later must not hold the gate up for ever. */

@@ -153,7 +153,7 @@ static void check_upgrade_is_refused_for(const struct consensus_node *peer)
 	/* a refusal waits for nothing; a proposal to open this gate is repeated until the
 	 * deadline */
 	request.timeout_ms = 1;
-	snprintf(expected, sizeof expected, "node %s runs cratond 0.1.0", peer->name);
+	snprintf(expected, sizeof expected, "node %s runs cratond older", peer->name);
 	Craton__Reply *reply = talk_ask(&talk, &request);
 	CU_ASSERT_EQUAL(reply->fault, CRATON__FAULT__FAULT_MALFORMED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(reply->complaint, expected));
@@ -163,7 +163,7 @@ static void check_upgrade_is_refused_for(const struct consensus_node *peer)
 static void upgrade_is_refused_while_any_peer_is_older_or_has_announced_nothing(void)
 {
 	for (size_t i = 0; i < PEER_COUNT; i++) {
-		announce(peers[i].id, "1 0.1.0 1");
+		announce(peers[i].id, "6 older 1");
 		check_upgrade_is_refused_for(&peers[i]);
 		announce(peers[i].id, "");
 		check_upgrade_is_refused_for(&peers[i]);
@@ -177,8 +177,7 @@ static void upgrade_is_refused_while_any_peer_is_older_or_has_announced_nothing(
 static void start_node(void)
 {
 	struct complaint complaint;
-	fake_keep_gate_closed();
-	house_keep_gate_closed();
+	fake_limit_level(LEVEL_FLOOR);
 	begin();
 	fake_peer(peers[0].id, peers[0].name);
 	for (size_t i = 1; i < PEER_COUNT; i++)

@@ -1,5 +1,4 @@
-/* While the version gate is closed, CKA_EC_PARAMS is stored only in forms that the nodes of the
- * releases can load. */
+/* CKA_EC_PARAMS is stored as the application gave it. */
 #include "tests/unit/node/key_asks.h"
 #include <openssl/ec.h>
 #include <openssl/objects.h>
@@ -39,17 +38,11 @@ static void explicit_parameters_are_kept(void)
 	check_stored_curve(explicit, explicit);
 }
 
-static void name_outside_the_standard_becomes_the_object_identifier(void)
+static void name_outside_the_standard_is_kept(void)
 {
 	begin();
 	check_stored_curve((struct bytes){ "\x13\x05P-256", 7 },
-	                   (struct bytes){ "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07", 10 });
-}
-
-static void keep_gate_closed(void)
-{
-	fake_keep_gate_closed();
-	house_keep_gate_closed();
+	                   (struct bytes){ "\x13\x05P-256", 7 });
 }
 
 static void tear_down(void)
@@ -57,5 +50,5 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node given curve", keep_gate_closed, tear_down, SAY(explicit_parameters_are_kept),
-           SAY(name_outside_the_standard_becomes_the_object_identifier))
+TESTS_WITH("node given curve", NULL, tear_down, SAY(explicit_parameters_are_kept),
+           SAY(name_outside_the_standard_is_kept))

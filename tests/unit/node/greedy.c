@@ -308,7 +308,6 @@ static void page_of_a_search_is_limited_in_bytes(void)
 	struct channel *channel = welcome();
 	create_key_with_huge_brief(channel);
 	create_key_with_huge_brief(channel);
-	body.by_place = true;
 	request.body_case = CRATON__REQUEST__BODY_FIND;
 	request.find = &body;
 	for (int page = 0; page < 2; page++) {

@@ -179,13 +179,6 @@ void house_prepare_surveyed(struct node_house *house)
 	prepare_house(house, true);
 }
 
-static bool gate_stays_closed;
-
-void house_keep_gate_closed(void)
-{
-	gate_stays_closed = true;
-}
-
 /* Runs the routines that found a cluster. True when they have nothing left to propose. */
 static bool found_cluster(struct node *node)
 {
@@ -193,7 +186,7 @@ static bool found_cluster(struct node *node)
 	bool is_settled = routines_run_turn(node->reconciler) > 0;
 	for (int i = 0; i < 3; i++) /* the answers, the members of an earlier release, the meanings */
 		routines_run_turn(node->agreement);
-	return is_settled && directory_cluster_id(node->directory, &cluster) && (gate_stays_closed || directory_members_version(node->directory));
+	return is_settled && directory_cluster_id(node->directory, &cluster) && directory_members_version(node->directory);
 }
 
 void house_start(struct node_house *house, bool serves)

@@ -44,8 +44,6 @@ void house_stop(struct node_house *house);
 void house_clear(struct node_house *house); /* accepts a house that was not prepared */
 /* A running node in a new cluster, whether the house is open or not. The fake consensus forgets its faults. */
 void house_renew(struct node_house *house);
-/* A node is then not waited for until its version gate is open: fake_keep_gate_closed. */
-void house_keep_gate_closed(void);
 /* house_prepare_surveyed and house_start. */
 void house_open(struct node_house *house, bool serves);
 /* house_stop and house_clear. */

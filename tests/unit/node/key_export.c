@@ -54,7 +54,7 @@ static size_t count_records(Craton__AuditChain chain)
 
 #define CHANGES CRATON__AUDIT_CHAIN__AUDIT_CHANGES
 
-static void retry_leaves_one_record_that_older_nodes_apply(void)
+static void retry_leaves_one_record(void)
 {
 	struct id id = id_random();
 	begin_with_key(true);
@@ -62,7 +62,6 @@ static void retry_leaves_one_record_that_older_nodes_apply(void)
 	CHECK_EQUAL(record_export(id, "cloud"), CKR_OK);
 	CHECK_EQUAL(record_export(id, "cloud"), CKR_OK);
 	CHECK_EQUAL(count_records(CHANGES), 1);
-	CHECK_EQUAL(fake_level(), AUDIT_LEVEL);
 
 	CHECK_EQUAL(record_export(id, "thief"), CKR_OK);
 	CHECK_EQUAL(count_records(CHANGES), 2);
@@ -119,7 +118,6 @@ static void close_house(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node/key_export", begin, close_house,
-           SAY(retry_leaves_one_record_that_older_nodes_apply),
+TESTS_WITH("node/key_export", begin, close_house, SAY(retry_leaves_one_record),
            SAY(recipient_stays_one_bounded_value), SAY(export_that_cannot_happen_is_not_recorded),
            SAY(records_wait_for_a_majority_and_leave_space_for_administrators))

@@ -74,7 +74,6 @@ static void destruction_at_a_revision_spares_a_changed_object(void)
 	CHECK_EQUAL(destroy_at_revision(1), CKR_ATTRIBUTE_VALUE_INVALID);
 	CHECK_EQUAL(count_of("first"), 1);
 	CHECK_EQUAL(destroy_at_revision(2), CKR_OK);
-	CHECK_EQUAL(fake_level(), KMIP_LEVEL);
 	CHECK_EQUAL(count_of("first"), 0);
 	reply_free(first.reply);
 }
@@ -127,20 +126,7 @@ static void taken_name_is_a_final_answer(void)
 	reply_free(first.reply);
 }
 
-/* An administrator's event has no other reason for this level. */
-static void events_carry_the_level(void)
-{
-	begin_with_key();
-	CU_ASSERT_FATAL(talk.client.may_administer && !talk.client.certificate);
-	CHECK_EQUAL(fake_level(), KMIP_LEVEL);
-	CHECK_EQUAL(set_state(KMIP_DEACTIVATED, 2), CKR_OK);
-	CHECK_EQUAL(fake_level(), KMIP_LEVEL);
-	generate_token_key("plain");
-	CU_ASSERT(fake_level() < KMIP_LEVEL);
-	reply_free(first.reply);
-}
-
-static void imported_key_needs_its_level_and_a_revision_to_destroy(void)
+static void imported_key_needs_a_revision_to_destroy(void)
 {
 	struct template wanted = { .count = 0 };
 	begin();
@@ -151,7 +137,6 @@ static void imported_key_needs_its_level_and_a_revision_to_destroy(void)
 
 	first.reply = generate_by(CKM_AES_KEY_GEN, &wanted);
 	first.ref = made_in(first.reply);
-	CHECK_EQUAL(fake_level(), KMIP_EXTENDED_LEVEL);
 	CHECK_EQUAL(rv_of(generate_by(CKM_AES_KEY_GEN, &wanted)), CKR_CRATON_ID_TAKEN);
 
 	CHECK_EQUAL(destroy_at_revision(0), CKR_ACTION_PROHIBITED);
@@ -222,6 +207,5 @@ TESTS_WITH("node: kmip", NULL, stop_node,
            SAY(repeated_change_is_no_conflict),
            SAY(destruction_at_a_revision_spares_a_changed_object),
            SAY(value_comes_from_the_key_cache_until_it_is_sensitive),
-           SAY(taken_name_is_a_final_answer), SAY(events_carry_the_level),
-           SAY(imported_key_needs_its_level_and_a_revision_to_destroy),
+           SAY(taken_name_is_a_final_answer), SAY(imported_key_needs_a_revision_to_destroy),
            SAY(undelete_is_refused_while_the_name_or_identifier_is_taken))

@@ -1,5 +1,6 @@
 /* The tickets of a name that loses access, and those of the other names. */
-#include "node/request/ticket_keys.h"
+#include "common/base/crypto/digest.h"
+#include "node/request/ticket.h"
 #include "tests/unit/node/pin_asks.h"
 #include <string.h>
 
@@ -44,15 +45,15 @@ static struct talk log_in(const char *name)
 	return out;
 }
 
-/* The ticket has the form of release 0.4.0. */
+/* The ticket has version 1. */
 static struct talk log_in_before_gate(const char *name)
 {
 	struct talk out = log_in(name);
-	struct slot_record slot;
-	CU_ASSERT_EQUAL_FATAL(directory_slot(house.node->directory, talk.slot, &slot), ERR_OK);
+	const struct secret *key = domain_ticket_key(house.node->domain);
+	const struct bytes body = { out.ticket, TICKET_SIZE - SHA256_SIZE };
 
-	struct ticket ticket = { .role = USER, .slot = talk.slot, .logins = slot.user_logins };
-	ticket_make(ticket_keys_choose(house.node), &out.client.identity, &ticket, out.ticket);
+	out.ticket[0] = 1;
+	hmac_sha256(key->data, key->size, &body, 1, out.ticket + body.size);
 	return out;
 }
 

@@ -521,8 +521,6 @@ static void ciphertext_of_a_release_opens_although_its_label_was_ignored(void)
 	CU_ASSERT_STRING_EQUAL(describe_cluster(), OLD_FORMAT_NOTE);
 
 	publish_label(B, obeys, obeys);
-	CHECK_LABEL_ROUTES("RR", "SL");
-	view->passes_decryption_on = true;
 	CHECK_LABEL_ROUTES("LS", "SS");
 	CU_ASSERT_TRUE(find_route(A, DECRYPT_LABEL).others_unwrap_more);
 	CU_ASSERT_TRUE(find_route(B, DECRYPT_LABEL).others_unwrap_more);

@@ -44,7 +44,7 @@ unit_programs += { 'node-requests': { 'needs': node_helpers['asks'], 'files': [
   'waits',
 ] } }
 unit_programs += { 'node-key-requests': { 'needs': [node_helpers['asks'], node_helpers['key_asks']], 'files': [
-  'agreement', 'copying', 'credentials', 'gate_members', 'given_curve', 'key_export', 'kmip', 'kmip_closed', 'kmip_trail', 'object_end', 'padded', 'usage', 'wrapping',
+  'agreement', 'copying', 'credentials', 'floor', 'gate_members', 'given_curve', 'key_export', 'kmip',  'kmip_trail', 'object_end', 'padded', 'usage', 'wrapping',
 ] } }
 foreach file, link_args : { 'keys': patches_token, 'parts': [] }
   exe = executable('test-node-' + file, file + '.c', include_directories: top, dependencies: node_helpers['asks'], link_args: link_args)
@@ -56,13 +56,11 @@ foreach file, link_args : {
   'admission': ['-Wl,--wrap=introduction_open,--wrap=introduction_send,--wrap=introduction_receive,--wrap=introduction_end',
     '-Wl,--wrap=introduction_probe,--wrap=sponsor_answer_by_worker,--wrap=certificates_judge,--wrap=approval_take'],
   'exports': '-Wl,--wrap=sponsor_answer_by_worker,--wrap=approval_take',
-  'gate_refusals': '-Wl,--wrap=directory_level',
   'growth': '-Wl,--wrap=consensus_get_report,--wrap=disk_usage_measure,--wrap=creation_keep_given_curve',
   'health': patches_token,
-  'kmip_level': '-Wl,--wrap=directory_level',
   'name_service': '-Wl,--wrap=getpwnam_r,--wrap=getgrnam_r,--wrap=getpwuid_r,--wrap=getgrouplist',
   'object_access': '-Wl,--wrap=directory_object',
-  'periods': '-Wl,--wrap=directory_level,--wrap=clock_wall_ms',
+  'periods': '-Wl,--wrap=clock_wall_ms',
   'permissions': '-Wl,--wrap=audit_answer',
   'reclaim': '-Wl,--wrap=token_stop,--wrap=token_failure_run,--wrap=pin_watch_get_state,--wrap=token_info,--wrap=members_read,--wrap=members_finish',
   'repeated_id': '-Wl,--wrap=directory_level,--wrap=domain_ticket_key',
@@ -77,7 +75,7 @@ test('node: encapsulation', executable('test-node-encapsulation', 'encapsulation
   dependencies: [node_helpers['asks'], node_helpers['key_asks']]), suite: ['unit', 'node'], timeout: 300, depends: standin_token,
   env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=post-quantum,kem-wants-length'])
 test('node: derive_guard', executable('test-node-derive_guard', 'derive_guard.c', include_directories: top,
-  dependencies: [node_helpers['asks'], node_helpers['key_asks']], link_args: '-Wl,--wrap=directory_level'),
+  dependencies: [node_helpers['asks'], node_helpers['key_asks']]),
   suite: ['unit', 'node'], timeout: 300, depends: standin_token,
   env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=copying'])
 test('node: rights', executable('test-node-rights', 'rights.c', include_directories: top,
@@ -86,7 +84,7 @@ test('node: rights', executable('test-node-rights', 'rights.c', include_director
   env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=post-quantum', 'SOURCE_FOLDER=' + meson.project_source_root()])
 # With the real library in the same process.
 foreach file, link_args : {
-  'deferred_check': ['-Wl,--wrap=proofs_are_tokens_unlike,--wrap=domain_cluster_level'],
+  'deferred_check': ['-Wl,--wrap=proofs_are_tokens_unlike'],
   'slow_token': [],
   'token_calls': ['-Wl,--wrap=overlap_end,--wrap=background_run,--wrap=background_return_session'],
 }
@@ -108,7 +106,7 @@ unit_programs += { 'node-connections': { 'needs': node_helpers['doors'], 'files'
   'calls', 'pace', 'renewal', 'revocation',
 ] } }
 test('node: certificate_entries', executable('test-node-certificate_entries', 'certificate_entries.c', include_directories: top,
-  dependencies: node_helpers['doors'], link_args: '-Wl,--wrap=directory_level'), suite: ['unit', 'node'], timeout: 300)
+  dependencies: node_helpers['doors']), suite: ['unit', 'node'], timeout: 300)
 test('node: server', executable('test-node-server', 'server.c', include_directories: top, dependencies: node_helpers['doors'],
   link_args: '-Wl,--wrap=pthread_mutex_timedlock'), suite: ['unit', 'node'], timeout: 300)
 test('node: greedy', executable('test-node-greedy', 'greedy.c', include_directories: top, dependencies: node_helpers['doors'],
@@ -116,12 +114,10 @@ test('node: greedy', executable('test-node-greedy', 'greedy.c', include_director
 test('node: queues', executable('test-node-queues', 'queues.c', include_directories: top, dependencies: node_helpers['doors']),
   suite: ['unit', 'node'], timeout: 300)
 unit_programs += { 'node-login': { 'needs': node_helpers['pin_asks'], 'files': [
-  'approvals', 'credentials_closed', 'login', 'login_closed', 'lost_access', 'pin', 'pins_file', 'slot_pin', 'so_pin_reset',
+  'approvals', 'login', 'lost_access', 'pin', 'pins_file', 'slot_pin', 'so_pin_reset',
 ] } }
 test('node: pin_check', executable('test-node-pin_check', 'pin_check.c', include_directories: top, dependencies: [node_pin_dep, softhsm_support_dep, cunit],
   link_args: patches_token), suite: ['unit', 'node'], timeout: 300)
-test('node: old_tickets', executable('test-node-old_tickets', 'old_tickets.c', include_directories: top, dependencies: node_helpers['pin_asks'],
-  link_args: '-Wl,--wrap=directory_setting,--wrap=consensus_status'), suite: ['unit', 'node'], timeout: 300)
 # With a token that is faulty on command. `trial` is about the survey, so its worker keeps the sanitizer.
 foreach file, house : {'start': node_house_stepped_dep, 'trial': node_house_fake_dep}
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: house),

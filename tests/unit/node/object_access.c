@@ -339,9 +339,8 @@ static size_t count_found(const Craton__Find *body)
 
 static void continued_search_finds_a_private_key_for_its_user_only(void)
 {
-	struct id lowest = { .bytes[ID_SIZE - 1] = 1 };
 	Craton__Find body = CRATON__FIND__INIT;
-	body.after = (ProtobufCBinaryData){ ID_SIZE, lowest.bytes };
+	body.place = 1;
 	begin();
 	generate_token_key("private");
 	CU_ASSERT_EQUAL(count_found(&body), 1);

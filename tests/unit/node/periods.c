@@ -3,17 +3,8 @@
 #include "node/admin/admin_private.h"
 #include "tests/unit/node/key_asks.h"
 
-static atomic_bool is_gate_closed;
-
-uint32_t __real_directory_level(struct directory *directory);
-uint32_t __wrap_directory_level(struct directory *directory);
 int64_t __real_clock_wall_ms(void);
 int64_t __wrap_clock_wall_ms(void);
-
-uint32_t __wrap_directory_level(struct directory *directory)
-{
-	return is_gate_closed ? PERIOD_LEVEL - 1 : __real_directory_level(directory);
-}
 
 static _Thread_local int64_t ahead_ms;
 
@@ -140,20 +131,6 @@ static void only_a_master_key_takes_a_valid_period(void)
 	reply_free(session.reply);
 }
 
-static void period_is_refused_while_the_gate_is_closed(void)
-{
-	begin();
-	is_gate_closed = true;
-	struct key key = add_version(1, 0);
-	CHECK_EQUAL(rv_of(generate_version(2, 60, true)), CKR_ATTRIBUTE_TYPE_INVALID);
-	CHECK_EQUAL(set_period(&key, 0), CKR_ATTRIBUTE_TYPE_INVALID);
-
-	is_gate_closed = false;
-	CHECK_EQUAL(set_period(&key, 60), CKR_OK);
-	reply_free(key.reply);
-	house_close(&house);
-}
-
 TESTS("node: periods", SAY(status_names_due_keys_only_to_an_administrator),
       SAY(new_version_gets_the_period_of_its_predecessor),
-      SAY(only_a_master_key_takes_a_valid_period), SAY(period_is_refused_while_the_gate_is_closed))
+      SAY(only_a_master_key_takes_a_valid_period))

@@ -284,7 +284,7 @@ static void record_is_not_found_without_the_domain_key(void)
 	talk.ticket_size = 0;
 	CHECK_EQUAL(change_pin(USER_PIN, "second pin"), CKR_OK);
 
-	foreign_key = house.node->ticket_key;
+	foreign_key = house.node->cluster_secret;
 	CHECK_EQUAL(change_pin(USER_PIN, "second pin"), CKR_PIN_INCORRECT);
 	foreign_key = NULL;
 }

@@ -77,7 +77,6 @@ static void set_refusal(bool refuses)
 	body.refuses_software_keys = refuses;
 	REQUEST(SLOT_SET, slot_set, body);
 	CHECK_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
-	CHECK_EQUAL(fake_level(), RESIDENT_LEVEL);
 }
 
 static void begin_with_key(void)

@@ -203,20 +203,6 @@ static void a_member_that_was_removed_is_nobody_to_count_on(void)
 	fake_peer(0, "");
 }
 
-static void members_are_not_changed_before_the_version_gate_is_open(void)
-{
-	Craton__MemberAdd body = CRATON__MEMBER_ADD__INIT;
-	begin();
-	body.name = (char *)(uintptr_t)"b";
-	body.address = (char *)(uintptr_t)"hsm-b:7410";
-	REQUEST(MEMBER_ADD, member_add, body);
-	Craton__Reply *reply = talk_ask(&talk, &request);
-	CU_ASSERT_EQUAL(reply->fault, CRATON__FAULT__FAULT_MALFORMED);
-	CU_ASSERT_PTR_NOT_NULL(strstr(reply->complaint, "craton cluster upgrade"));
-	CU_ASSERT_EQUAL(reply->members, 0);
-	reply_free(reply);
-}
-
 static void a_name_that_no_node_has_is_refused(void)
 {
 	Craton__Fault fault;
@@ -241,22 +227,6 @@ static void a_removed_node_leaves_its_duty_to_nobody(void)
 	fake_peer(0, "");
 }
 
-/* The other nodes of these tests come and go without records. */
-static void keep_gate_closed(void)
-{
-	fake_keep_gate_closed();
-	house_keep_gate_closed();
-}
-
-static void grace_period_waits_for_the_version_gate(void)
-{
-	Craton__Fault fault;
-	begin();
-	CU_ASSERT_NOT_EQUAL(set("keep-destroyed", "7d", &fault), CKR_OK);
-	CHECK_EQUAL(fault, CRATON__FAULT__FAULT_MALFORMED);
-	CU_ASSERT_STRING_EQUAL(setting("keep-destroyed"), "off");
-}
-
 static void leader_ticks_only_while_something_waits_to_expire(void)
 {
 	const struct retention_time last = { .now_ms = 1000, .log_ms = 5000000 };
@@ -272,10 +242,9 @@ static void tear_down(void)
 	house_close(&house);
 }
 
-TESTS_WITH("node settings", keep_gate_closed, tear_down, SAY(what_was_set_holds_and_is_kept), SAY(every_member_in_contact_goes_by_it_when_it_is_set),
+TESTS_WITH("node settings", NULL, tear_down, SAY(what_was_set_holds_and_is_kept), SAY(every_member_in_contact_goes_by_it_when_it_is_set),
       SAY(what_is_no_setting_is_refused), SAY(what_this_version_does_not_know_is_as_if_it_were_not_set),
       SAY(only_an_administrator_sets_anything), SAY(every_answer_tells_the_members_duty),
-      SAY(the_last_member_that_serves_is_not_drained), SAY(of_two_that_are_drained_at_once_one_is_left), SAY(a_member_that_was_removed_is_nobody_to_count_on),
-      SAY(members_are_not_changed_before_the_version_gate_is_open), SAY(a_name_that_no_node_has_is_refused),
-      SAY(a_removed_node_leaves_its_duty_to_nobody), SAY(grace_period_waits_for_the_version_gate),
+      SAY(the_last_member_that_serves_is_not_drained), SAY(of_two_that_are_drained_at_once_one_is_left), SAY(a_member_that_was_removed_is_nobody_to_count_on), SAY(a_name_that_no_node_has_is_refused),
+      SAY(a_removed_node_leaves_its_duty_to_nobody),
       SAY(leader_ticks_only_while_something_waits_to_expire))

@@ -14,10 +14,8 @@ static const struct identity administrator = { IDENTITY_ADMIN, "application" };
 
 static struct secret *key_of(const void *bytes, size_t size)
 {
-	struct secret *cluster = secret_create(bytes, size);
-	struct secret *key = ticket_key(cluster);
+	struct secret *key = secret_create(bytes, size);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(key);
-	secret_destroy(cluster);
 	return key;
 }
 

@@ -465,27 +465,6 @@ static void sums_wait_while_a_needed_disk_is_full(void)
 	CHECK_EQUAL(CALLS(.action = "sign"), 3);
 }
 
-/* The last test of this node: its gate stays closed. */
-static void nothing_is_counted_or_proposed_behind_a_closed_gate(void)
-{
-	struct usage_call call = { .action = "node.snapshot" };
-	char *file;
-	house_stop(&house);
-	fake_keep_gate_closed();
-	house_keep_gate_closed();
-	house_renew(&house);
-	unsigned proposals = fake_proposals();
-	usage_count(house.node->usage, &call);
-	usage_record_change(house.node->usage, &call, "a");
-	CHECK_EQUAL(usage_get_totals(house.node->usage).waiting, 0);
-	CHECK_EQUAL(spool_find_first(house.config.state_folder, &file), ERR_NOT_FOUND);
-	command_audit_record((char *[]){ "pin" }, 1, &house.config, 7);
-	CHECK_EQUAL(usage_flush(house.node->usage, DEADLINE_NEVER), ERR_OK);
-	CHECK_EQUAL(fake_proposals(), proposals);
-	CHECK_EQUAL(spool_find_first(house.config.state_folder, &file), ERR_OK);
-	free(file);
-}
-
 /* ---- the table alone */
 
 static void add_call(struct sums *sums, const char *client, uint32_t key, int64_t now_ms)
@@ -611,5 +590,4 @@ TESTS_WITH("node/usage", begin, close_house, SAY(sum_is_proposed_when_its_minute
            SAY(greedy_client_loses_its_own_detail_but_no_count_or_last_use),
            SAY(long_outage_merges_minutes_and_keeps_the_key),
            SAY(any_number_of_clients_fits_into_bounded_memory),
-           SAY(sums_fill_several_events_and_keep_what_their_origins_share),
-           SAY(nothing_is_counted_or_proposed_behind_a_closed_gate))
+           SAY(sums_fill_several_events_and_keep_what_their_origins_share))

@@ -3,7 +3,6 @@
 #include "common/base/array.h"
 #include "store/object/history.h"
 #include "store/parts.h"
-#include "store/slot/old_tickets.h"
 #include "store/transfer/refounding.h"
 #include "tests/check.h"
 #include "tests/unit/store/approvers.h"
@@ -226,7 +225,7 @@ static void check_revocation_and_settings_count(const char *level, bool counts)
 {
 	static const char *const settings[][2] = {
 		{ "keep-destroyed", "7d" },
-		{ SETTING_OLD_TICKETS, OLD_TICKETS_REFUSED },
+		{ SETTING_OLD_TICKETS, "refuse" },
 		{ SETTING_MEANINGS, "" },
 	};
 	cluster_renew();

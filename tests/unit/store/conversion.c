@@ -5,7 +5,6 @@
 #include "store/audit.h"
 #include "store/cluster/backup_mark.h"
 #include "store/object/destroyed_private.h"
-#include "store/slot/old_tickets.h"
 #include "store/slot/pending_pin.h"
 #include "store/transfer/refounding.h"
 #include "store/transfer/transfer.h"
@@ -315,7 +314,6 @@ static void no_old_pin_or_login_stays_valid(void)
 	CHECK_EQUAL(slot.user.mac[0], NEW_MAC);
 	CHECK_EQUAL(slot.so_logins, refounding.era);
 	CHECK_EQUAL(slot.user_logins, refounding.era);
-	CHECK_EQUAL(directory_find_setting(world.directory, SETTING_OLD_TICKETS), ERR_OK);
 
 	slot = world_slot_record(&world, 3);
 	CU_ASSERT(pin_is_pending(&slot.so));

@@ -1,6 +1,5 @@
 /* A restore turns the directory back, but applications keep what the lost history gave them: slot
  * ids, tickets, indexes. */
-#include "store/slot/old_tickets.h"
 #include "store/transfer/refounding.h"
 #include "store/transfer/transfer.h"
 #include "tests/check.h"
@@ -136,13 +135,11 @@ static void logins_outlive_a_restore_unless_it_ends_them(void)
 	struct slot_record before = world_slot_record(&restored, 1);
 	refound(&restored, NOW_US);
 	CU_ASSERT_EQUAL(world_slot_record(&restored, 1).user_logins, before.user_logins);
-	CU_ASSERT_TRUE(directory_has_old_tickets(restored.directory));
 	uint64_t index = restored.index;
 	refound_with(&restored, NOW_US + SECOND_US, true, 0);
 	world_reopen(&restored);
 	CU_ASSERT(world_slot_record(&restored, 1).user_logins > index);
 	CU_ASSERT(world_slot_record(&restored, 1).so_logins > index);
-	CU_ASSERT_FALSE(directory_has_old_tickets(restored.directory));
 	end();
 }
 
@@ -161,7 +158,7 @@ static void import_all(struct directory_export *export, const struct world *to)
 	directory_import_destroy(import);
 }
 
-static void backup_of_a_later_era_has_its_slots_and_its_ended_tickets(void)
+static void backup_of_a_later_era_has_its_slots(void)
 {
 	begin();
 	struct complaint complaint = { "" };
@@ -176,7 +173,6 @@ static void backup_of_a_later_era_has_its_slots_and_its_ended_tickets(void)
 	directory_export_end(export);
 	CU_ASSERT_EQUAL_FATAL(world_open(&restored, false, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL(world_find(&restored, id, "key", true), 1);
-	CU_ASSERT_FALSE(directory_has_old_tickets(restored.directory));
 	end();
 }
 
@@ -222,7 +218,6 @@ TESTS("store: lost_history", SAY(new_slot_has_no_id_of_a_lost_one),
       SAY(restored_cluster_counts_as_before_until_the_gate_opens),
       SAY(ticket_of_a_lost_init_token_fits_no_later_one),
       SAY(ticket_of_a_lost_user_pin_fits_no_later_one),
-      SAY(logins_outlive_a_restore_unless_it_ends_them),
-      SAY(backup_of_a_later_era_has_its_slots_and_its_ended_tickets),
+      SAY(logins_outlive_a_restore_unless_it_ends_them), SAY(backup_of_a_later_era_has_its_slots),
       SAY(time_of_a_clock_that_was_ahead_does_not_outlive_a_restore),
       SAY(era_of_the_future_is_followed_by_higher_ones))

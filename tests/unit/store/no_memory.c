@@ -60,10 +60,8 @@ static void object_without_memory_is_not_damaged(void)
 static void slot_without_memory_is_not_damaged(void)
 {
 	struct slot_record slot;
-	bool is_taken;
 	begin_starving(&craton__slot_state__descriptor);
 	CHECK_EQUAL(table_slot_read(world.directory, 1, &slot), ERR_NO_MEMORY);
-	CHECK_EQUAL(directory_find_label(world.directory, 0, "other", &is_taken), ERR_NO_MEMORY);
 	end_starving();
 }
 

@@ -49,7 +49,7 @@ static void a_snapshot_restores_the_same_directory_elsewhere(void)
 	world_end(&here);
 }
 
-/* Programs of the first release take 1 GiB; the limits are lowered here. */
+/* The limit is lowered here. */
 static void a_directory_beyond_the_limit_is_not_copied(void)
 {
 	struct world world;
@@ -57,14 +57,10 @@ static void a_directory_beyond_the_limit_is_not_copied(void)
 	uint64_t index;
 	world_begin_with_slot(&world);
 	fill(&world, 0, 100);
-	world.directory->size_limits.first = 4096;
-	CU_ASSERT_EQUAL(directory_machine.snapshot(world.directory, world_path(&world, "copy", path), &index), ERR_TOO_BIG);
-	unlink(path);
-	world_setting(&world, "level", "2");
-	CU_ASSERT_EQUAL(directory_machine.snapshot(world.directory, path, &index), ERR_OK);
+	CU_ASSERT_EQUAL(directory_machine.snapshot(world.directory, world_path(&world, "copy", path), &index), ERR_OK);
 	unlink(path);
 	CU_ASSERT_FALSE(directory_is_full(world.directory));
-	world.directory->size_limits.now = 4096;
+	world.directory->size_max = 4096;
 	CU_ASSERT_TRUE(directory_is_full(world.directory));
 	CU_ASSERT_EQUAL(directory_machine.snapshot(world.directory, path, &index), ERR_TOO_BIG);
 	world_end(&world);

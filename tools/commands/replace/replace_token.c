@@ -17,7 +17,6 @@ static void configure_domain(const struct replace_task *task, struct domain *dom
 	domain_set_held(domain, task->config->wishes.node_generated, 0);
 
 	/* The new era opens the version gate. */
-	domain_set_cluster_level(domain, LEVEL_KNOWN);
 }
 
 enum err replace_open_token(struct replace_task *task)
