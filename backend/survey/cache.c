@@ -64,6 +64,7 @@ static void digest_subject(struct domain *domain, const uint8_t identity[SHA256_
 
 	file_identify(PROGRAM_FILE, program);
 	buf_init(&boot, 64);
+	/* Without that file, a reboot does not count as a change. */
 	(void)file_read(BOOT_FILE, &boot);
 
 	struct bytes parts[] = {

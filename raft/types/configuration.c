@@ -88,6 +88,7 @@ void engine_configuration_read(const struct raft_configuration *from, struct con
 		struct consensus_node *node = &out->nodes[out->count++];
 		node->id = from->servers[i].id;
 		node->voter = from->servers[i].role == RAFT_VOTER;
+		/* The text is ours. */
 		(void)node_from_text(from->servers[i].address, node);
 	}
 }

@@ -1,6 +1,7 @@
 /* Reads the list of certificates, and judges whether a certificate is revoked. The events that
  * change the list are in certificate_events.c. */
 #include "store/cluster/certificates.h"
+#include "common/base/path.h"
 #include "common/base/array.h"
 #include "common/base/file.h"
 #include "common/base/text/format.h"
@@ -193,26 +194,24 @@ enum err certificates_read_key(struct directory *directory,
 	return err;
 }
 
-static bool is_of_cluster(struct database *database, const struct bytes *cluster)
-{
-	bool is_same;
-	return cluster->size == ID_SIZE &&
-	       setting_compare(database, SETTING_CLUSTER, cluster, &is_same) == ERR_OK && is_same;
-}
-
-void certificates_read_folder(const char *folder, const struct bytes *cluster,
-                              Craton__CertificateListReply *out)
+enum err certificates_read_folder(const char *folder, const struct bytes *cluster,
+                                  Craton__CertificateListReply *out)
 {
 	struct database database = { .db = NULL };
-	struct complaint ignored;
-	char *path = file_path(folder, DIRECTORY_FILE);
+	struct path path = path_join(folder, DIRECTORY_FILE);
+	bool is_of_cluster = false;
+	if (cluster->size != ID_SIZE || !path_exists(path))
+		return ERR_OK;
 
-	if (path && database_open(&database, path, DATABASE_READ, &ignored) == ERR_OK &&
-	    is_of_cluster(&database, cluster))
-		(void)certificates_load(&database, SETTING_CERTIFICATE, out);
+	enum err err = database_open(&database, path.text, DATABASE_READ,
+	                             &(struct complaint){ "" });
+	if (err == ERR_OK)
+		err = setting_compare(&database, SETTING_CLUSTER, cluster, &is_of_cluster);
+	if (err == ERR_OK && is_of_cluster)
+		err = certificates_load(&database, SETTING_CERTIFICATE, out);
 
 	database_close(&database);
-	free(path);
+	return err;
 }
 
 bool certificates_setting_is_well_formed(const char *name, const struct bytes *value)

@@ -75,10 +75,10 @@ enum err certificates_read_key(struct directory *directory,
 
 /* Appends to out->entries the recorded and revoked certificates from the directory file in the
  * state folder `folder`. No running node may be using that folder. Appends nothing unless the
- * directory belongs to the cluster with the id `cluster`. The file's integrity is not checked, and
- * an error silently ends the list. The caller frees the entries with certificates_release. */
-void certificates_read_folder(const char *folder, const struct bytes *cluster,
-                              Craton__CertificateListReply *out);
+ * directory belongs to the cluster with the id `cluster`. The file's integrity is not checked.
+ * The caller frees the entries with certificates_release, also after an error. */
+enum err certificates_read_folder(const char *folder, const struct bytes *cluster,
+                                  Craton__CertificateListReply *out);
 
 /* Appends `entry` to list->entries, which then owns it. On ERR_NO_MEMORY, `entry` is freed. */
 enum err certificates_append(Craton__CertificateListReply *list, Craton__CertificateInfo *entry);

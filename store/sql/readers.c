@@ -123,6 +123,7 @@ void readers_return(struct readers *readers, struct database *database)
 		if (reader->database.statements[i])
 			sqlite3_reset(reader->database.statements[i]);
 	if (!sqlite3_get_autocommit(reader->database.db))
+		/* The transaction has only read, so ending it does no I/O. */
 		(void)database_do(&reader->database, COMMIT);
 	pthread_mutex_lock(&readers->lock);
 	reader->next = readers->idle;

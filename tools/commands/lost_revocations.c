@@ -20,6 +20,16 @@ struct revocation_search {
 	const char *state_name;
 };
 
+/* A recovery goes on after a failed read, but must not present a part of a list as the whole. */
+static void warn_if_unread(enum err err, const char *source)
+{
+	if (err != ERR_OK)
+		printf("\nThe revocations in %s cannot all be read (%s), so some may be missing "
+		       "here. "
+		       "Once the node runs, compare `craton certificate list` with your records.\n",
+		       source, err_name(err));
+}
+
 /* ---- comparing */
 
 static bool has_revocation(const Craton__CertificateListReply *list, const char *identity,
@@ -68,6 +78,7 @@ static void show_lost(struct revocation_search *search, Craton__CertificateListR
 			       "issue a new one.\n",
 			       entry->identity);
 		later->entries[i] = NULL;
+		/* Without memory, the revocation may be printed a second time. */
 		(void)certificates_append(&search->known, entry);
 	}
 	certificates_release(later);
@@ -76,18 +87,21 @@ static void show_lost(struct revocation_search *search, Craton__CertificateListR
 /* ---- later states */
 
 /* A backup begins with its settings. */
-static void read_backup_entries(struct backup_reader *reader, Craton__CertificateListReply *out)
+static enum err read_backup_entries(struct backup_reader *reader, Craton__CertificateListReply *out)
 {
-	const Craton__BackupRecord *record;
-	struct complaint ignored;
-	while (backup_reader_next(reader, &record, &ignored) == ERR_OK && record &&
-	       record->content_case == CRATON__BACKUP_RECORD__CONTENT_SETTING) {
+	for (;;) {
+		const Craton__BackupRecord *record;
+		enum err err = backup_reader_next(reader, &record, &(struct complaint){ "" });
+		if (err != ERR_OK || !record ||
+		    record->content_case != CRATON__BACKUP_RECORD__CONTENT_SETTING)
+			return err;
+
 		const struct bytes value = { record->setting->value.data,
 			                     record->setting->value.len };
 		Craton__CertificateInfo *entry = certificates_unpack_setting(record->setting->name,
 		                                                             &value);
-		if (entry)
-			(void)certificates_append(out, entry);
+		if (entry && certificates_append(out, entry) != ERR_OK)
+			return ERR_NO_MEMORY;
 	}
 }
 
@@ -116,22 +130,28 @@ static void show_latest_backup(struct revocation_search *search)
 	Craton__CertificateListReply later = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	struct backup_reader *reader = NULL;
 	struct complaint ignored;
-	if (*search->latest_path &&
-	    backup_reader_open(search->latest_path, &reader, &ignored) == ERR_OK)
-		read_backup_entries(reader, &later);
+	if (!*search->latest_path)
+		return;
+
+	enum err err = backup_reader_open(search->latest_path, &reader, &ignored);
+	if (err == ERR_OK)
+		err = read_backup_entries(reader, &later);
 	backup_reader_close(reader);
+
 	show_lost(search, &later, search->latest_path);
+	warn_if_unread(err, search->latest_path);
 }
 
 static void show_state_folder(struct revocation_search *search, const char *path, const char *name)
 {
 	Craton__CertificateListReply later = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	if (strncmp(name, search->state_name, strlen(search->state_name)) == 0)
-		certificates_read_folder(
-			path,
-			&(struct bytes){ search->head->cluster.data, search->head->cluster.len },
-			&later);
+	const struct bytes cluster = { search->head->cluster.data, search->head->cluster.len };
+	if (strncmp(name, search->state_name, strlen(search->state_name)) != 0)
+		return;
+
+	enum err err = certificates_read_folder(path, &cluster, &later);
 	show_lost(search, &later, path);
+	warn_if_unread(err, path);
 }
 
 static void visit_siblings(struct revocation_search *search, const char *of,
@@ -196,8 +216,9 @@ void lost_revocations_show_for_backup(int fd, const char *path, const struct nod
 		                            .known = CRATON__CERTIFICATE_LIST_REPLY__INIT,
 		                            .latest_index = head->index,
 		                            .state_name = basename(state.text) };
-	read_backup_entries(reader, &search.known);
+	enum err err = read_backup_entries(reader, &search.known);
 	show_unknown(&search.known);
+	warn_if_unread(err, path);
 	warn_if_own_revoked(config, &search.known);
 	if (head->cluster.len) {
 		visit_siblings(&search, state_folder, show_state_folder);
@@ -211,7 +232,8 @@ void lost_revocations_show_for_backup(int fd, const char *path, const struct nod
 void lost_revocations_show_for_directory(struct directory *directory)
 {
 	Craton__CertificateListReply known = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	(void)certificates_read(directory, &known);
+	enum err err = certificates_read(directory, &known);
 	show_unknown(&known);
+	warn_if_unread(err, "this node's directory");
 	certificates_release(&known);
 }

@@ -52,7 +52,7 @@ static void show_cluster(struct recovery *recovery)
 	struct id cluster;
 	if (directory_cluster_id(directory, &cluster))
 		id_text(&cluster, id);
-	(void)directory_digest(directory, digest, &index, &objects);
+	enum err counted = directory_digest(directory, digest, &index, &objects);
 	printf("This command is for a cluster that has lost the majority of its nodes for good. It "
 	       "goes on from this node alone, with what this node knows.\n\n");
 	refound_show("cluster", "%s", id);
@@ -64,7 +64,10 @@ static void show_cluster(struct recovery *recovery)
 		             recovery->self->id, recovery->address);
 	refound_show("entry", "%" PRIu64 ": what was changed after it is lost", last.index);
 	refound_show_time("time", last.time_ms);
-	refound_show("objects", "%" PRIu64, objects);
+	if (counted == ERR_OK)
+		refound_show("objects", "%" PRIu64, objects);
+	else
+		refound_show("objects", "not known (%s)", err_name(counted));
 	show_resident_keys(directory);
 	if (*recovery->directory_damage.text)
 		printf("\nThe directory is damaged, and was made again from the log: %s.\n",

@@ -82,6 +82,7 @@ static void rewrite_block(struct client_writer *writer, const char *start, const
 {
 	struct key_file block = { .path = "", .use = KEY_FILE_FOR_CERTIFICATES };
 	struct complaint ignored;
+	/* A block that does not parse has no certificates. */
 	(void)key_file_parse(&block, (struct bytes){ start, (size_t)(end - start) }, &ignored);
 	if (!block.certificate_count)
 		copy_comments(writer->out, start, end);

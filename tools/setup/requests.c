@@ -104,8 +104,12 @@ enum err setup_note_cluster(struct setup *setup)
 	struct id cluster;
 	if (!setup->is_founder || path_exists(setup_file(setup, NOTE_CLUSTER)))
 		return ERR_OK;
-	(void)send_request(setup, REQUEST_FOR(status, NULL), STATUS_MS, &cluster, &reply);
+	enum err err = send_request(setup, REQUEST_FOR(status, NULL), STATUS_MS, &cluster, &reply);
 	reply_free(reply);
+	if (err != ERR_OK)
+		return complain(&setup->complaint, err,
+		                "node %s has not told its cluster's id; repeat this command",
+		                setup->name);
 	return setup_write_note(setup, NOTE_CLUSTER, hex_format(cluster.bytes, ID_SIZE).text);
 }
 

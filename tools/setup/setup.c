@@ -84,6 +84,7 @@ static enum err retire_node(struct setup *setup)
 static enum err check_new_node(struct setup *setup)
 {
 	struct state_ids ids = { 0 };
+	/* The later steps report a folder that cannot be read. */
 	(void)state_folder_ids(setup->state.text, setup->name, &ids, &(struct complaint){ "" });
 	if (!ids.given && !state_folder_is_claimed(setup->state.text))
 		return ERR_OK;

@@ -255,7 +255,9 @@ static void revocations_outlast_a_restart_and_travel_in_snapshots(void)
 static size_t count_in_folder(const char *cluster)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	certificates_read_folder(world.folder, &(struct bytes){ cluster, ID_SIZE }, &list);
+	CHECK_EQUAL(
+		certificates_read_folder(world.folder, &(struct bytes){ cluster, ID_SIZE }, &list),
+		ERR_OK);
 	size_t count = list.n_entries;
 	certificates_release(&list);
 	return count;

@@ -244,6 +244,7 @@ struct backup_entry backup_folder_find_sound(const char *folder, const struct id
 	struct backup_entry found = { .is_sound = false };
 	struct complaint ignored = { "" };
 
+	/* A backup that cannot be listed is not found. */
 	(void)gather(folder, cluster, SUFFIX, "", &entries, &ignored);
 	(void)gather(folder, cluster, SUFFIX_FOLLOWED, "", &entries, &ignored);
 	if (entries.count)

@@ -155,6 +155,7 @@ void host_visit_states(const struct node_config *own, const struct host_visitor 
 		note_parent(&search, own);
 	}
 
+	/* The visitor reports what it cannot read, and never fails. */
 	(void)host_visit_settings(own, visit_settings, &search);
 	for (size_t i = 0; i < search.parent_count; i++)
 		visit_children(&search, search.parents[i].text);

@@ -50,10 +50,16 @@ enum err standalone_survey_backups(const char *folder, struct backup_survey *out
 	return err;
 }
 
-bool standalone_has_backup(const char *folder)
+struct backup_survey standalone_count_backups(const char *folder)
 {
 	struct backup_survey survey;
-	(void)standalone_survey_backups(folder, &survey, NULL, NULL);
+	(void)standalone_survey_backups(folder, &survey, NULL, NULL); /* only a visitor fails */
+	return survey;
+}
+
+bool standalone_has_backup(const char *folder)
+{
+	struct backup_survey survey = standalone_count_backups(folder);
 	return survey.count > 0;
 }
 
@@ -65,7 +71,7 @@ bool standalone_is_backup_folder_full(const char *folder)
 	if (statfs(folder, &system) != 0)
 		return false;
 
-	(void)standalone_survey_backups(folder, &survey, NULL, NULL);
+	survey = standalone_count_backups(folder);
 	uint64_t free_size = system.f_bavail * (uint64_t)system.f_bsize;
 	return (system.f_blocks && free_size <= survey.size) || (system.f_files && !system.f_ffree);
 }
@@ -189,6 +195,7 @@ void standalone_hand_over_backups(struct standalone *server)
 {
 	struct backup_survey survey;
 	if (server->is_system)
+		/* A file that keeps its owner is reported by the job that needs it. */
 		(void)standalone_survey_backups(server->record.backup.text, &survey,
 		                                give_to_node_user, server);
 }
@@ -205,6 +212,7 @@ static enum err open_folder(struct standalone *server)
 		return complain(&server->complaint, ERR_CONFIG,
 		                "--backup %s: cannot be created: %s", folder, file_strerror(errno));
 
+	/* The trial write below shows whether this has worked. */
 	if (server->is_system) {
 		(void)standalone_survey_backups(folder, &survey, give_to_node_user, server);
 		if (!survey.other_count || (survey.count && server->record.is_restored))

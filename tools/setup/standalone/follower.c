@@ -135,7 +135,7 @@ static enum err await_backup(struct standalone *server, const struct backup_surv
 
 	for (deadline_ms deadline = deadline_in(FIRST_BACKUP_MS); !deadline_passed(deadline);
 	     poll(NULL, 0, POLL_MS)) {
-		(void)standalone_survey_backups(folder, &now, NULL, NULL);
+		now = standalone_count_backups(folder);
 		if (now.count > before->count || now.written_us > before->written_us)
 			return ERR_OK;
 	}
@@ -175,7 +175,7 @@ enum err standalone_start_follower(struct standalone *server)
 	                          ? standalone_run_systemctl("is-active " FOLLOWER_UNIT) &&
 	                                    standalone_run_systemctl("is-enabled " FOLLOWER_UNIT)
 	                          : find_follower(server) != 0;
-	(void)standalone_survey_backups(folder, &before, NULL, NULL);
+	before = standalone_count_backups(folder);
 	if (is_running && !is_outdated && before.count)
 		return ERR_OK;
 

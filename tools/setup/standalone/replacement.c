@@ -380,6 +380,7 @@ static enum err replace_hsm(struct standalone *server, struct given_token *token
 	if (err != ERR_OK)
 		return err;
 
+	/* A marker that stays names the old token, and so matches none in use. */
 	(void)file_unlink(setup_marker(&node->setup, "domain").text);
 	if (needs_keys)
 		fprintf(stderr,

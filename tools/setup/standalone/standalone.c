@@ -99,7 +99,8 @@ static enum err serve_before_votes(struct standalone *server)
 
 	if (standalone_start_follower(server) != ERR_OK)
 		fprintf(stderr, "cratond: warning: %s\n", server->complaint.text);
-	(void)start_renewal(server);
+	if (start_renewal(server) != ERR_OK)
+		fprintf(stderr, "cratond: warning: %s\n", server->complaint.text);
 	return ERR_OK;
 }
 

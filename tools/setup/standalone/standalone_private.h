@@ -394,6 +394,9 @@ enum err standalone_survey_backups(const char *folder, struct backup_survey *out
 /* Returns true if the folder has a backup. It has none while its disk is not mounted. */
 bool standalone_has_backup(const char *folder);
 
+/* Works like standalone_survey_backups without a visitor. */
+struct backup_survey standalone_count_backups(const char *folder);
+
 /* Returns true if the folder's file system has no space for a backup as large as the latest. */
 bool standalone_is_backup_folder_full(const char *folder);
 
