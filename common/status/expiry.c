@@ -83,7 +83,7 @@ int expiry_compare_certificates(const Craton__Sighting *a, const Craton__Sightin
 	return order ? order : compare_numbers(a->expires_ms, b->expires_ms);
 }
 
-/* An older program names no installation, so its address stands for its host. */
+/* If a sighting names no installation, its address stands for its host. */
 static int compare_hosts(const Craton__Sighting *a, const Craton__Sighting *b)
 {
 	int order = strcmp(a->identity, b->identity);

@@ -36,6 +36,12 @@ RULE(FINDING_UNHEARD, "member_unreachable", WARNING, OUT,
 RULE(FINDING_UNANSWERED, "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"$1",
 	"$C")
+RULE(FINDING_TOO_OLD, "member_unreachable", WARNING, OUT | TRAIT_CLAUSE,
+	"$1",
+	"see upgrade.md")
+RULE(FINDING_REFUSING, "member_unreachable", WARNING, OUT | TRAIT_CLAUSE,
+	"$1",
+	SEE_LOG)
 RULE(FINDING_UNANSWERED_HERE, "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"$1",
 	"node $2 still hears it, so compare [member $N] in $F with its [listen], and check the "
@@ -258,10 +264,6 @@ RULE(FINDING_UNCONVERTED_STATE, "unconverted_state", WARNING, TRAIT_CLAUSE,
 	"converted, so the cluster may lack keys",
 	"the file `unconverted` in its state folder names that state. If you need its keys, see "
 	"\"Going back\" in domain.md; otherwise erase it")
-RULE(FINDING_TOKEN_UNTESTED, "token_untested", NOTE, 0,
-	"runs a release that cannot tell whether root on its host can export the domain keys",
-	"upgrade it. Root can do that if release 0.2.0 to 0.4.0 set up its token, unless `cratond "
-	"domain renew` of a later release has repaired it")
 
 /* Findings about a token that may reveal closed keys piece by piece. */
 RULE(FINDING_TOKEN_DERIVES, "token_reveals_keys", WARNING, TRAIT_CLAUSE,
@@ -275,10 +277,6 @@ RULE(FINDING_REVEAL_TEST_FAILED, "reveal_test_failed", WARNING, 0,
 	"could not test whether root on its host can " DISCLOSURE_LOSS,
 	"its log and `cratond -c FILE domain check` on its host name the cause. A restart of the "
 	"node repeats the test; see " DISCLOSURE_PAGE)
-RULE(FINDING_REVEAL_TEST_MISSING, "reveal_test_missing", NOTE, 0,
-	"runs a release that cannot tell whether root on its host can " DISCLOSURE_LOSS,
-	"upgrade it, or run `cratond -c FILE domain check` of this release on its host; see "
-	DISCLOSURE_PAGE)
 
 /* Findings about resident keys, which stay in their owner's tokens. */
 RULE(FINDING_NO_HOLDER, "key_without_holder", CRITICAL, TRAIT_FAILS,
@@ -335,16 +333,13 @@ RULE(FINDING_NEARLY_FULL, "directory_nearly_full", WARNING, TRAIT_CLAUSE,
 	"are refused",
 	"destroy objects (with keep-destroyed also purge them), or give that node more space. "
 	"`craton slot set` limits a slot")
-RULE(FINDING_UPGRADE_UNFINISHED, "upgrade_unfinished", NOTE, TRAIT_PAGE_ONLY,
-	"still uses the formats of 0.1.0, in which nodes do not report their state to each other",
-	"upgrade all nodes, then run `craton cluster upgrade`. Until then use `craton status`")
 RULE(FINDING_UPGRADE_READY, "upgrade_ready", NOTE, TRAIT_CLAUSE,
 	"every node supports the formats of $1",
 	"`craton cluster upgrade` switches them on now, otherwise that happens in $2 h; afterwards "
 	"no node can be downgraded")
-RULE(FINDING_OLD_TICKETS, "old_tickets", NOTE, TRAIT_NOT_DEV,
-	"accepts login tickets of release 0.1.0, which can be forged with the cluster secret",
-	"$1`craton cluster end-old-logins` ends them")
+RULE(FINDING_LIBRARY_OUTDATED, "library_outdated", NOTE, TRAIT_CLAUSE,
+	"$1 is connected with release $2 of the library ($3), which is no longer supported",
+	"install the new library on its host, and restart the application")
 RULE(FINDING_AUDIT_LOWERED, "audit_lowered", NOTE, 0,
 	"will apply a lower audit-size or audit-retention in $1 h, which may prune audit records",
 	"`craton audit` shows by whom; set it back with `craton cluster set`, or repeat that "

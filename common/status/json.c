@@ -52,8 +52,8 @@ static void add_standing(json_t *object, const struct view_member *member)
 		json_put_text(object, "cluster", cluster);
 	json_put_bool(object, "another_cluster", answer->is_foreign);
 	json_put_text(object, "version", view_name_version(status->version));
-	json_put_unsigned(object, "level", status->level ? status->level : 1);
-	json_put_unsigned(object, "level_known", status->level_known ? status->level_known : 1);
+	json_put_unsigned(object, "level", status->level);
+	json_put_unsigned(object, "level_known", status->level_known);
 }
 
 static void add_log(json_t *object, const Craton__Status *status)
@@ -114,13 +114,10 @@ static void put_age(json_t *object, const char *name, int64_t age_s)
 	json_put(object, name, age_s > 0 ? json_integer(age_s) : json_null());
 }
 
-/* Releases up to 0.5.0 notice no damage, so they get no such object. */
 static void add_damage(json_t *object, const struct view_member *member)
 {
 	const struct vitals *vitals = &member->vitals;
-	const Craton__Status *status = member->answer.status;
-	if (!member->has_vitals || vitals->numbers[VITAL_REPAIRS] < 0 ||
-	    (status && !status->vitals.len))
+	if (!member->has_vitals)
 		return;
 
 	json_t *damage = json_put(object, "damage", json_object());
@@ -337,9 +334,6 @@ static void add_facts(json_t *document, const struct cluster_view *view,
 	json_put(document, "counts", count_members(view));
 	json_put_bool(document, "standalone", view->is_standalone);
 	add_sharing(json_put(document, "shared", json_array()), view);
-	/* an older node accepts them in every cluster, and does not say so */
-	if (facts->level_known >= OLD_TICKETS_LEVEL)
-		json_put_bool(document, "accepts_old_tickets", facts->accepts_old_tickets);
 	if (*facts->protection_level)
 		json_put_text(document, "protection_level", facts->protection_level);
 	json_t *tokens = json_put(document, "tokens", json_array());
@@ -347,20 +341,17 @@ static void add_facts(json_t *document, const struct cluster_view *view,
 		add_token(json_append(tokens, json_object()), facts->tokens[i]);
 	json_put(document, "calls", call_notes_to_json(facts->call_notes, facts->n_call_notes));
 	json_t *kinds = json_put(document, "post_quantum_keys", json_array());
-	const Craton__Status *openers = view_find_key_openers(view);
-	for (size_t i = 0; i < openers->n_post_quantum_keys; i++)
-		add_openers(json_append(kinds, json_object()), openers->post_quantum_keys[i]);
+	for (size_t i = 0; i < facts->n_post_quantum_keys; i++)
+		add_openers(json_append(kinds, json_object()), facts->post_quantum_keys[i]);
 	if (facts->periods)
 		json_put(document, "periods", status_periods_to_json(facts->periods));
 	if (facts->resident)
 		json_put(document, "resident", status_resident_to_json(view));
 	if (facts->domain_replaced_ms)
 		json_put_signed(document, "domain_replaced_ms", facts->domain_replaced_ms);
-	if (facts->level >= BACKUP_LEVEL)
-		add_backup(json_put(document, "backup", json_object()), view);
-	if (facts->level >= BACKUP_MARK_LEVEL)
-		json_put_signed(document, "backup_lag_seconds",
-		                status_measure_backup_lag_ms(facts, view->wall_ms) / 1000);
+	add_backup(json_put(document, "backup", json_object()), view);
+	json_put_signed(document, "backup_lag_seconds",
+	                status_measure_backup_lag_ms(facts, view->wall_ms) / 1000);
 	if (facts->verify_passed_ms)
 		json_put_signed(document, "verify_passed_ms", facts->verify_passed_ms);
 	if (facts->grace)
@@ -387,8 +378,6 @@ json_t *status_spares_to_json(const Craton__Status *facts, int64_t wall_ms)
 		json_put_text(object, "label", spare->label);
 		json_put_text(object, "serial", spare->serial);
 		json_put_signed(object, "enrolled_ms", spare->enrolled_ms);
-		if (facts->level < SPARE_PASSED_LEVEL)
-			continue;
 		json_put_signed(object, "passed_ms", spare->passed_ms);
 		json_put_bool(object, "is_check_due", spare_judge(spare, wall_ms) != SPARE_GOOD);
 		if (facts->domain_replaced_ms)
@@ -410,7 +399,6 @@ void status_add_finding_json(void *findings, const struct cluster_finding *findi
 json_t *status_to_json(const struct cluster_view *view)
 {
 	const Craton__Status *facts = view->facts;
-	bool knows_spares = facts && facts->level >= SPARE_LEVEL;
 	json_t *document = json_object(), *listed = json_put(document, "members", json_array()),
 	       *unlisted = json_put(document, "unnamed", json_array());
 	for (const struct view_member *member = view->members; member < view->members + view->count;
@@ -423,10 +411,10 @@ json_t *status_to_json(const struct cluster_view *view)
 	if (facts)
 		add_facts(document, view, facts);
 	json_put(document, "domain",
-	         knows_spares ? json_from_bytes(facts->domain.data, facts->domain.len)
-	                      : json_from_text(""));
+	         facts ? json_from_bytes(facts->domain.data, facts->domain.len)
+	               : json_from_text(""));
 	json_put(document, "spares",
-	         knows_spares ? status_spares_to_json(facts, view->wall_ms) : json_array());
+	         facts ? status_spares_to_json(facts, view->wall_ms) : json_array());
 	status_judge(view, status_add_finding_json, json_put(document, "findings", json_array()));
 	return document;
 }

@@ -116,8 +116,6 @@ static const Craton__Status *find_upgraded(const struct cluster_view *view)
 static void judge_upgrade(const struct judging *judging, const Craton__Status *facts)
 {
 	const Craton__Status *upgraded = find_upgraded(judging->view);
-	if (facts->level < VITALS_LEVEL)
-		judge_report(judging, FINDING_UPGRADE_UNFINISHED, CLUSTER, NO_DETAILS);
 	if (upgraded && upgraded->gate_seconds)
 		judge_report(judging, FINDING_UPGRADE_READY, CLUSTER,
 		             DETAILS(upgraded->version, NUMBER(upgraded->gate_seconds / 3600 + 1)));
@@ -127,13 +125,47 @@ static void judge_upgrade(const struct judging *judging, const Craton__Status *f
 			judge_report(judging, FINDING_OUTDATED, upgraded->peers[i]->name,
 			             DETAILS(version, upgraded->version));
 	}
-	if (facts->accepts_old_tickets)
-		judge_report(
-			judging, FINDING_OLD_TICKETS, CLUSTER,
-			DETAILS(facts->level < OLD_TICKETS_LEVEL ? "after the upgrade, " : ""));
 	if (facts->audit_hold_seconds)
 		judge_report(judging, FINDING_AUDIT_LOWERED, CLUSTER,
 		             DETAILS(NUMBER((facts->audit_hold_seconds + 3599) / 3600)));
+}
+
+/* A member of another cluster reports nothing. */
+static const Craton__Status *get_own_status(const struct view_member *member)
+{
+	return view_belongs(member) ? member->answer.status : nullptr;
+}
+
+static bool is_library_reported(const struct cluster_view *view, size_t member_count,
+                                const Craton__ClientInfo *library)
+{
+	for (size_t i = 0; i < member_count; i++) {
+		const Craton__Status *status = get_own_status(&view->members[i]);
+		for (size_t k = 0; status && k < status->n_outdated_libraries; k++) {
+			const Craton__ClientInfo *other = status->outdated_libraries[k];
+			if (strcmp(other->name, library->name) == 0 &&
+			    strcmp(other->version, library->version) == 0 &&
+			    strcmp(other->program, library->program) == 0)
+				return true;
+		}
+	}
+	return false;
+}
+
+/* A library connects to several members, and gets one finding. */
+static void judge_libraries(const struct judging *judging)
+{
+	const struct cluster_view *view = judging->view;
+	for (size_t i = 0; i < view->count; i++) {
+		const Craton__Status *status = get_own_status(&view->members[i]);
+		for (size_t k = 0; status && k < status->n_outdated_libraries; k++) {
+			const Craton__ClientInfo *library = status->outdated_libraries[k];
+			if (!is_library_reported(view, i, library))
+				judge_report(
+					judging, FINDING_LIBRARY_OUTDATED, CLUSTER,
+					DETAILS(library->name, library->version, library->program));
+		}
+	}
 }
 
 static void judge_backups(const struct judging *judging, const Craton__Status *facts)
@@ -152,7 +184,7 @@ static void judge_backups(const struct judging *judging, const Craton__Status *f
 	if (facts->domain_replaced_ms && !facts->backup_ms)
 		judge_report(judging, FINDING_BACKUP_OLD_DOMAIN, CLUSTER,
 		             DETAILS(status_format_date(facts->domain_replaced_ms).text));
-	else if (facts->level >= BACKUP_LEVEL && status_is_backup_due(judging->view))
+	else if (status_is_backup_due(judging->view))
 		judge_report(judging,
 		             facts->backup_ms ? FINDING_BACKUP_OLD : FINDING_BACKUP_MISSING,
 		             CLUSTER,
@@ -166,8 +198,7 @@ static void judge_backups(const struct judging *judging, const Craton__Status *f
 		                             .text));
 }
 
-static void judge_spare(const struct judging *judging, const Craton__Status *facts,
-                        const Craton__SpareToken *spare)
+static void judge_spare(const struct judging *judging, const Craton__SpareToken *spare)
 {
 	static const enum finding_id findings[] = {
 		[SPARE_OLD_DOMAIN] = FINDING_SPARE_OLD_DOMAIN,
@@ -177,8 +208,7 @@ static void judge_spare(const struct judging *judging, const Craton__Status *fac
 	};
 
 	enum spare_standing standing = spare_judge(spare, judging->view->wall_ms);
-	bool records_checks = facts->level >= SPARE_PASSED_LEVEL;
-	if (standing == SPARE_OLD_DOMAIN || (standing != SPARE_GOOD && records_checks))
+	if (standing != SPARE_GOOD)
 		judge_report(judging, findings[standing], CLUSTER,
 		             DETAILS(spare->name, status_format_date(spare->passed_ms).text));
 }
@@ -194,7 +224,7 @@ static void judge_spares(const struct judging *judging, const Craton__Status *fa
 			judge_report(judging, FINDING_SPARE_IN_USE, CLUSTER,
 			             DETAILS(spare->name, user->answer.name));
 		else
-			judge_spare(judging, facts, spare);
+			judge_spare(judging, spare);
 	}
 
 	const struct cluster_view *view = judging->view;
@@ -274,6 +304,7 @@ static void judge_facts(const struct judging *judging, const Craton__Status *fac
 		             DETAILS(NUMBER(facts->directory_bytes >> 10), facts->least_space,
 		                     NUMBER(facts->directory_bytes_max >> 10)));
 	judge_upgrade(judging, facts);
+	judge_libraries(judging);
 	size_t act_count = status_are_approvals_well_formed(facts->approvals)
 	                           ? facts->approvals->n_acts
 	                           : 0;
@@ -283,8 +314,7 @@ static void judge_facts(const struct judging *judging, const Craton__Status *fac
 	if (facts->periods && facts->periods->due)
 		judge_report(judging, FINDING_ROTATION_DUE, CLUSTER,
 		             DETAILS(status_describe_due_keys(facts->periods).text));
-	if (facts->level >= SPARE_LEVEL)
-		judge_spares(judging, facts);
+	judge_spares(judging, facts);
 }
 
 void status_judge(const struct cluster_view *view, finding_visitor *visit, void *context)

@@ -59,6 +59,11 @@ static bool judge_reach(const struct judging *judging, const struct view_member 
 		judge_report(judging, FINDING_REVOKED, answer->name, NO_DETAILS);
 		return false;
 	}
+	if (answer->is_too_old || answer->is_not_serving) {
+		judge_report(judging, answer->is_too_old ? FINDING_TOO_OLD : FINDING_REFUSING,
+		             answer->name, DETAILS(skip_name(answer->complaint, answer->name)));
+		return false;
+	}
 	const Craton__Member *leader = member->is_running
 	                                       ? NULL
 	                                       : find_unreached_leader(judging->view, member);
@@ -105,7 +110,6 @@ static void judge_state(const struct judging *judging, const struct view_member 
 		[NODE_STATE_COUNT] = FINDING_NOT_SERVING,
 		[NODE_NEEDS_ENROLMENT] = FINDING_NEEDS_ENROLMENT,
 	};
-	const Craton__Status *facts = judging->view->facts;
 	int64_t state = member->vitals.numbers[VITAL_STATE];
 	const char *algorithms = member->vitals.texts[VITAL_FAILING_ALGORITHMS];
 
@@ -124,7 +128,7 @@ static void judge_state(const struct judging *judging, const struct view_member 
 		                member, VITAL_TOKEN_TROUBLE);
 	if (member->is_suspended && !has_damaged_state(member))
 		add_with_reason(judging, FINDING_WRITE_FAILED, member, VITAL_WRITE_FAILURE);
-	if (!member->has_vitals && facts && facts->vitals.len && facts->level >= VITALS_LEVEL)
+	if (!member->has_vitals)
 		judge_report(judging, FINDING_SILENT, member->answer.name, NO_DETAILS);
 }
 
@@ -291,27 +295,12 @@ static void judge_exposure(const struct judging *judging, const struct view_memb
 		judge_report(judging, FINDING_PAIR_EXPOSES, member->answer.name, NO_DETAILS);
 	if (numbers[VITAL_TOKEN_EXPOSES] > 0)
 		judge_report(judging, FINDING_TOKEN_EXPOSES, member->answer.name, NO_DETAILS);
-
-	/* The status of release 0.2.0 has no vitals at all. */
-	const Craton__Status *status = member->answer.status;
-	bool is_of_older_release = (member->has_vitals && numbers[VITAL_PAIR_EXPOSES] < 0) ||
-	                           (status && !status->vitals.len);
-	if (is_of_older_release &&
-	    strcmp(view_find_protection(judging->view, member), "trusted") == 0)
-		judge_report(judging, FINDING_TOKEN_UNTESTED, member->answer.name, NO_DETAILS);
 }
 
 static void judge_disclosure(const struct judging *judging, const struct view_member *member)
 {
 	const char *name = member->answer.name;
-	const char *level = view_find_protection(judging->view, member);
-	const Craton__Status *status = member->answer.status;
-	int64_t flags = member->has_vitals ? member->vitals.numbers[VITAL_DISCLOSURE] : 0;
-	if (flags < 0 || (status && !status->vitals.len)) {
-		if (strcmp(level, "trusted") == 0 || strcmp(level, "adopted") == 0)
-			judge_report(judging, FINDING_REVEAL_TEST_MISSING, name, NO_DETAILS);
-		return;
-	}
+	int64_t flags = member->vitals.numbers[VITAL_DISCLOSURE];
 
 	if (flags & DISCLOSURE_DERIVES)
 		judge_report(judging, FINDING_TOKEN_DERIVES, name, NO_DETAILS);

@@ -112,7 +112,7 @@ static void print_protection(FILE *out, const Craton__Status *facts)
 
 static void print_tokens(FILE *out, const struct cluster_view *view)
 {
-	const Craton__Status *facts = view->facts, *openers = view_find_key_openers(view);
+	const Craton__Status *facts = view->facts;
 	enum finding_id id;
 	for (size_t i = 0; i < facts->n_tokens; i++)
 		print_keys_not_made(out, facts->tokens[i]);
@@ -125,7 +125,7 @@ static void print_tokens(FILE *out, const struct cluster_view *view)
 			                : "cluster",
 			        call_note_describe(note).text);
 	}
-	print_openers(out, openers->post_quantum_keys, openers->n_post_quantum_keys);
+	print_openers(out, facts->post_quantum_keys, facts->n_post_quantum_keys);
 	if (*facts->protection_level)
 		print_protection(out, facts);
 	status_print_holdings(out, view);

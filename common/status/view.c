@@ -29,7 +29,7 @@ bool view_hears_leader(const Craton__Status *status)
 
 const char *view_name_version(const char *version)
 {
-	return *version ? version : "0.1.0";
+	return *version ? version : "unknown";
 }
 
 const char *view_get_node(const struct view_member *member)
@@ -86,21 +86,10 @@ static void begin_vitals(struct vitals *vitals, const char *state, bool has_majo
 		                                [VITAL_FAILED_AGO_S] = -1 } };
 }
 
-/* For releases up to 0.2.0, whose Status has no vitals. */
-static void convert_status(const Craton__Status *status, struct vitals *out)
-{
-	begin_vitals(out, status->state, status->in_contact);
-	out->numbers[VITAL_ABSTAINS] = status->abstains;
-	out->numbers[VITAL_CERTIFICATE_S] = status->certificate_seconds;
-	out->numbers[VITAL_AUTHORITY_S] = status->authority_seconds;
-	vitals_set_text(out, status->is_suspended ? VITAL_WRITE_FAILURE : VITAL_TOKEN_TROUBLE,
-	                status->waits_for, strlen(status->waits_for));
-}
-
 static void read_status(const Craton__Status *status, struct view_member *member)
 {
 	if (!vitals_unpack(status->vitals.data, status->vitals.len, &member->vitals))
-		convert_status(status, &member->vitals);
+		begin_vitals(&member->vitals, status->state, status->in_contact);
 	member->is_voter = strcmp(status->role, "learner") != 0 &&
 	                   member->vitals.numbers[VITAL_IS_OUTSIDE] <= 0;
 	member->is_witness = status->is_witness;
@@ -274,8 +263,6 @@ static void count_voters_for_client(struct cluster_view *view, const Craton__Nod
 	view->voters = health->voters;
 	view->voters_working = health->voters_working;
 	view->voters_stalled = health->voters_stalled;
-	if (!health->voters_working && !health->voters_stalled) /* release 0.2.0 */
-		view->voters_working = health->voters_connected;
 }
 
 static void add_informed(struct cluster_view *view, const struct view_member *informed)
@@ -358,15 +345,6 @@ void view_finish(struct cluster_view *view)
 {
 	free(view->members);
 	*view = (struct cluster_view){ 0 };
-}
-
-const Craton__Status *view_find_key_openers(const struct cluster_view *view)
-{
-	const Craton__Status *found = view->facts;
-	for (size_t i = 0; i < view->count && !found->n_post_quantum_keys; i++)
-		if (view_belongs(&view->members[i]) && view->members[i].answer.status)
-			found = view->members[i].answer.status;
-	return found;
 }
 
 /* ---- words */

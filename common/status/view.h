@@ -4,7 +4,7 @@
  *
  * `craton status` asks all members as an administrator. `craton doctor` asks them with a client's
  * rights, and so learns less. The status page and the metrics ask only their own node. The view
- * hides these differences, and the differences between the replies of older and newer releases.
+ * hides these differences.
  *
  * The *informed member* is the member whose reply is used for facts about the whole cluster and
  * about members that did not reply. All functions are pure: they read no clock and send nothing. */
@@ -34,6 +34,10 @@ struct view_answer {
 	/* The error text that says why the member did not reply. NULL if the member replied, or was
 	 * not asked. */
 	const char *complaint;
+
+	/* These are true if the member runs, but `complaint` says that its release is not
+	 * supported, or that it does not serve. */
+	bool is_too_old, is_not_serving;
 
 	/* The member's reply to an administrator's status request, or NULL if there is none. */
 	const Craton__Status *status;
@@ -95,7 +99,8 @@ struct view_member {
 	/* How libraries use the member: first (active), in reserve (standby) or last (draining). */
 	Craton__Duty duty;
 
-	/* The release that the member runs, such as "0.4.0". It is "0.1.0" if none was reported. */
+	/* The release that the member runs, such as "0.6.0". It is "unknown" if none was reported.
+	 */
 	const char *version;
 
 	/* The member's state, load and resources (common/status/vitals.h). */
@@ -157,7 +162,7 @@ struct cluster_view {
 };
 
 /* Builds `view` from `count` answers. `list` is the cluster's list of members. It may be NULL,
- * because nodes since release 0.2.0 include the list in their Status. The view borrows `list`,
+ * because a Status includes the list. The view borrows `list`,
  * `file` and all that the answers point to. Returns false if memory runs out. The caller calls
  * view_finish in either case. */
 bool view_init(struct cluster_view *view, const struct view_answer *answers, size_t count,
@@ -165,11 +170,6 @@ bool view_init(struct cluster_view *view, const struct view_answer *answers, siz
 
 /* Frees the view's array of members. The replies that the view borrowed are not freed. */
 void view_finish(struct cluster_view *view);
-
-/* Returns the Status reply whose field post_quantum_keys tells which members' tokens can load each
- * type of post-quantum key. This is view->facts, unless its list is empty, as it is from a leader
- * of release 0.2.0. Another member's reply is then used. view->facts must not be NULL. */
-const Craton__Status *view_find_key_openers(const struct cluster_view *view);
 
 /* Returns true if a peer counts as running: it is connected, and its last message came less than
  * three seconds ago. The connection alone is not enough, because the connections of a frozen node
@@ -182,7 +182,7 @@ bool view_is_heard(bool is_connected, int64_t heard_ms_ago);
  * each reply instead. */
 bool view_hears_leader(const Craton__Status *status);
 
-/* Returns `version`, or "0.1.0" if `version` is empty. Release 0.1.0 does not send its version. */
+/* Returns `version`, or "unknown" if `version` is empty. */
 const char *view_name_version(const char *version);
 
 /* Returns the name that the node reports for itself, or else the name under which it was asked. The

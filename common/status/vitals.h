@@ -188,9 +188,9 @@ enum vital {
 	VITAL_COUNT
 };
 
-/* The count of numeric values in the report that a node of release 0.2.0 sends about its state.
+/* The count of numeric values in the report that a node of the previous release sends.
  * vitals_unpack rejects a report with fewer. */
-#define VITAL_COUNT_MIN VITAL_DIRECTORY_MAX
+#define VITAL_COUNT_MIN (VITAL_DECLARED_SECOND_TOKEN + 1)
 
 /* The indexes into vitals.texts. A text is empty if the sender's release does not report it. */
 enum vital_text {
@@ -224,9 +224,9 @@ enum vital_text {
 	VITAL_TEXT_COUNT
 };
 
-/* The count of texts in the report that a node of release 0.2.0 sends about its state.
+/* The count of texts in the report that a node of the previous release sends.
  * vitals_unpack rejects a report with fewer. */
-#define VITAL_TEXT_COUNT_MIN VITAL_WRITE_FAILURE
+#define VITAL_TEXT_COUNT_MIN (VITAL_FAILING_ALGORITHMS + 1)
 
 /* The size in bytes of the buffer for one text, including the terminating NUL. */
 #define VITAL_TEXT_SIZE 768
@@ -250,11 +250,10 @@ void vitals_set_text(struct vitals *vitals, enum vital_text which, const void *t
  * if memory runs out. The integers of the format are big endian:
  *
  *   u8 count ‖ count × i64 number ‖ u8 count ‖ count × (u32 size ‖ text)
- *
- * Release 0.2.0 reads only the first 2048 bytes, which hold all fields that it knows. */
+ */
 size_t vitals_pack(const struct vitals *vitals, uint8_t out[VITALS_SIZE_MAX]);
 
 /* Parses the output of another node's vitals_pack into `out`. Fields that a later release has added
  * are skipped, and numbers are clamped to ±2^60. Returns false if the data is truncated, has fewer
- * fields than release 0.2.0 sends, or names an unknown state. */
+ * fields than the previous release sends, or names an unknown state. */
 bool vitals_unpack(const uint8_t *data, size_t size, struct vitals *out);

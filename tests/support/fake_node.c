@@ -1,4 +1,5 @@
 #include "tests/support/fake_node.h"
+#include "common/wire/levels.h"
 #include "tests/support/await.h"
 #include <assert.h>
 #include <poll.h>
@@ -117,9 +118,10 @@ static void add_health(struct fake_node *node, struct fake_call *call, Craton__R
 	craton__node_health__init(health);
 	health->state = (char *)(uintptr_t)(state.is_starting ? "starting" : "serving");
 	health->in_contact = !state.lacks_lease;
-	health->level_known = state.level_known;
+	health->level_known = state.level_known ? state.level_known : LEVEL_KNOWN;
 	health->voters = 3 + state.further_voters;
 	health->voters_connected = state.is_disconnected ? 1 : health->voters;
+	health->voters_working = health->voters_connected;
 }
 
 static enum err answer_one(struct peer *peer, const Craton__Request *request)

@@ -35,7 +35,7 @@ uint64_t fake_node_era_heard(struct fake_node *node); /* of the last application
 /* The state that it tells each new connection. All zero, as at first: it serves in contact, as one of three voters. */
 struct fake_health {
 	uint64_t index;
-	uint32_t level_known;
+	uint32_t level_known; /* 0: that of this release */
 	uint32_t further_voters;
 	bool lacks_lease;
 	bool is_starting;

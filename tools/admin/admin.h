@@ -306,11 +306,13 @@ struct admin_connection {
 	/* True if the member has answered the Hello request with a refusal. */
 	bool has_refused;
 
+	/* True if the connection was closed because the member runs an unsupported release. */
+	bool is_too_old;
+
 	/* The cluster id that the member has reported, or zero if it has reported none. */
 	struct id cluster;
 
-	/* The member's state at the time of connecting. For a node of release 0.1.0, the value is
-	 * right only after admin_check_contact. */
+	/* The member's state at the time of connecting. */
 	enum standing standing;
 
 	/* The claims in the member's reply to Hello. */
@@ -330,9 +332,9 @@ struct admin_connection {
 /* Connects to `member`, and exchanges the Hello messages. The caller calls admin_disconnect after
  * success, but need not after an error.
  *
- * A member that belongs to another cluster, or whose certificate is revoked, counts as unreachable
- * and gives ERR_CLOSED. ERR_REFUSED means only that the command's own certificate is revoked, so no
- * other member would accept it either. */
+ * A member counts as unreachable, and gives ERR_CLOSED, if it belongs to another cluster, if its
+ * certificate is revoked, or if its release is too old. ERR_REFUSED means only that the command's
+ * own certificate is revoked, so no other member would accept it either. */
 enum err admin_connect(struct admin *admin, const struct client_member *member,
                        struct admin_connection *out, struct complaint *complaint);
 
@@ -342,12 +344,6 @@ enum err admin_connect(struct admin *admin, const struct client_member *member,
 enum err admin_connect_unchecked(const struct admin *admin, const struct client_member *member,
                                  int64_t connect_ms, struct admin_connection *out,
                                  struct complaint *complaint);
-
-/* Corrects connection->standing for a node of release 0.1.0, which reports its contact with the
- * leader only in its status. Does nothing for a later release. After an error, the connection is
- * unusable, and the caller must call admin_disconnect. */
-enum err admin_check_contact(const struct admin *admin, struct admin_connection *connection,
-                             struct complaint *complaint);
 
 /* Closes the connection, and frees its Hello reply. Does nothing if it is already closed. */
 void admin_disconnect(struct admin_connection *connection);

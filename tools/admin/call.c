@@ -76,8 +76,6 @@ static enum err connect_member(struct admin *admin, const struct client_member *
 	enum err err = admin_connect(admin, member, out, complaint);
 	if (err == ERR_OK)
 		err = census_check_era(admin, out, complaint);
-	if (err == ERR_OK)
-		err = admin_check_contact(admin, out, complaint);
 	if (err != ERR_OK)
 		admin_disconnect(out);
 	return err;

@@ -299,8 +299,6 @@ static void judge_contact(struct admin *admin, struct admin_connection *connecti
                           struct member_standing *member)
 {
 	enum err err = census_check_era(admin, connection, &member->complaint);
-	if (err == ERR_OK)
-		err = admin_check_contact(admin, connection, &member->complaint);
 
 	member->standing = connection->standing;
 	note_verdict(member, err);
@@ -335,13 +333,6 @@ static void judge_members(struct census_run *run)
 
 /* ---- further members */
 
-/* Release 0.1.0 has no list of members. */
-static bool has_list(struct admin *admin, const struct admin_connection *connection)
-{
-	return connection->channel && connection->hello->hello->health &&
-	       check_identity(admin, connection, NULL) == ERR_OK;
-}
-
 static void learn_from_member(struct admin *admin, struct admin_connection *connection)
 {
 	Craton__Reply *reply = NULL;
@@ -368,7 +359,7 @@ static void learn_unless_majority(struct census_run *run)
 
 	for (size_t i = 0; i < run->census.count; i++) {
 		struct admin_connection *connection = &run->connections[i];
-		if (!has_list(admin, connection))
+		if (!connection->channel || check_identity(admin, connection, NULL) != ERR_OK)
 			continue;
 
 		sources[count++] = connection;

@@ -1,15 +1,25 @@
 #include "tools/admin/claims.h"
+#include "common/wire/levels.h"
 #include <string.h>
 
 /* Returns true if `claim` cannot be true beside the claim of `rival`, which holds a lease. */
 typedef bool contradiction(const struct member_claim *claim, const struct member_claim *rival);
 
+enum err claim_check_release(const Craton__Reply *welcome, struct complaint *complaint)
+{
+	const Craton__NodeHealth *health = welcome->hello->health;
+	if (health && health->level_known >= LEVEL_FLOOR)
+		return ERR_OK;
+
+	return complain(complaint, ERR_CLOSED,
+	                "its cratond%s%.32s is too old for this craton, and must be upgraded",
+	                health ? " " : "", health ? health->version : "");
+}
+
 struct member_claim claim_read_welcome(const Craton__Reply *welcome)
 {
 	const Craton__NodeHealth *health = welcome->hello->health;
 	struct member_claim claim = { .era = welcome->hello->era, .index = welcome->index };
-	if (!health)
-		return claim;
 
 	claim.is_in_contact = health->in_contact && !health->is_suspended &&
 	                      health->voters_connected > health->voters / 2;
@@ -80,9 +90,7 @@ static bool has_other_leader(const struct member_claim *claim, const struct memb
 
 static bool has_other_level(const struct member_claim *claim, const struct member_claim *rival)
 {
-	/* Release 0.1.0 tells no level. */
-	return are_statuses_current(claim, rival) && claim->status->level &&
-	       claim->status->level != rival->status->level;
+	return are_statuses_current(claim, rival) && claim->status->level != rival->status->level;
 }
 
 /* A majority alone cannot refute a later era, because the former members of a restored cluster may

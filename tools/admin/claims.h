@@ -4,6 +4,7 @@
  *
  * These functions do no I/O and read no clock. */
 #pragma once
+#include "common/base/err.h"
 #include "common/messages/craton.pb-c.h"
 #include <stdbool.h>
 
@@ -16,8 +17,7 @@ struct member_claim {
 	uint64_t era, index;
 	bool is_in_contact, is_witness;
 
-	/* The number of voters, and the highest level of the member's release. Each is 0 if that
-	 * release does not tell it. */
+	/* The number of voters, and the highest level of the member's release. */
 	uint32_t voters, level_known;
 
 	/* The member's status, or NULL if it was not fetched. The caller owns it. */
@@ -29,6 +29,11 @@ struct claims {
 	const struct member_claim *list;
 	size_t count;
 };
+
+/* Returns ERR_CLOSED if the node is older than the previous release. Its replies lack fields, which
+ * a command would read as facts. `welcome` is the node's reply to a Hello that asks for its health,
+ * and must pass this check before any other use. */
+enum err claim_check_release(const Craton__Reply *welcome, struct complaint *complaint);
 
 /* Returns the claims in `welcome`, which must be a reply that accepts a Hello. */
 struct member_claim claim_read_welcome(const Craton__Reply *welcome);

@@ -21,8 +21,9 @@ struct identity connection_expect(const struct client_member *member);
 
 /* Completes a new connection after the Hello exchange. `err` is the result of connecting and of
  * that exchange, and connection->hello holds the node's reply. On success, records the member's
- * cluster and whether the member is in contact with a majority. If `err` is an error or the node
- * has refused the Hello, closes the connection, fills `complaint` and returns an error. */
+ * cluster and whether the member is in contact with a majority. If `err` is an error, or the node
+ * has refused the Hello or is too old, closes the connection, fills `complaint` and returns an
+ * error. */
 enum err connection_finish_hello(struct admin_connection *connection, enum err err,
                                  struct complaint *complaint);
 

@@ -1,7 +1,6 @@
 /* A connection to one member, and the same to all members in parallel. */
 #include "tools/admin/client_private.h"
 #include "common/base/terminal/advice.h"
-#include "common/status/view.h"
 #include "common/wire/requests.h"
 #include "common/wire/transport/census.h"
 #include "common/wire/transport/revoked_keys.h"
@@ -9,7 +8,6 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 /* Heartbeats extend the wait by this time beyond the request's timeout. */
@@ -18,18 +16,6 @@
 #define PATIENT_OVERTIME_MS 600000
 
 /* ---- replies */
-
-/* Releases 0.1.0 and 0.2.0 do not send the code. Their texts can no longer change. */
-static bool is_unknown_request(const Craton__Reply *reply)
-{
-	static const char text_0_1_0[] = "no such request is known to this node";
-	static const char text_0_2_0[] =
-		"this node does not know the request; upgrade it if the client is newer";
-	if (reply->fault != CRATON__FAULT__FAULT_MALFORMED)
-		return false;
-	return reply->is_unknown_request || strcmp(reply->complaint, text_0_1_0) == 0 ||
-	       strcmp(reply->complaint, text_0_2_0) == 0;
-}
 
 static enum err convert_fault(Craton__Fault fault)
 {
@@ -123,12 +109,11 @@ enum err admin_exchange(struct admin_connection *connection, const Craton__Reque
 	uint32_t waiting_act = reply->body_case == CRATON__REPLY__BODY_WAITING_ACT
 	                               ? reply->waiting_act->id
 	                               : 0;
-	connection->codes = (struct reply_codes){ reply->fault,
-		                                  reply->rv,
-		                                  reply->index,
-		                                  reply->may_be_stale,
-		                                  is_unknown_request(reply),
-		                                  waiting_act };
+	bool is_unknown_request = reply->fault == CRATON__FAULT__FAULT_MALFORMED &&
+	                          reply->is_unknown_request;
+	connection->codes = (struct reply_codes){ reply->fault,       reply->rv,
+		                                  reply->index,       reply->may_be_stale,
+		                                  is_unknown_request, waiting_act };
 	err = check_codes(connection->member->name, &connection->codes, reply->complaint,
 	                  complaint);
 	if (err == ERR_OK && !request_matches_reply(request, reply))
@@ -164,12 +149,18 @@ enum err connection_finish_hello(struct admin_connection *connection, enum err e
                                  struct complaint *complaint)
 {
 	const Craton__Reply *reply = connection->hello;
+	struct complaint why;
 	connection->has_refused = err == ERR_OK && (err = call_judge_hello(reply)) != ERR_OK;
+	if (err == ERR_OK && claim_check_release(reply, &why) != ERR_OK) {
+		connection->is_too_old = true;
+		admin_disconnect(connection);
+		return complain(complaint, ERR_CLOSED, "%s: %s", connection->member->name,
+		                why.text);
+	}
 	if (err == ERR_OK) {
 		connection->cluster = census_read_vote(reply).cluster;
 		connection->claim = claim_read_welcome(reply);
-		connection->standing = reply->hello->health ? judge_health(reply->hello->health)
-		                                            : STANDING_IN_CONTACT;
+		connection->standing = judge_health(reply->hello->health);
 		return ERR_OK;
 	}
 	if (err == ERR_REFUSED && connection->has_refused &&
@@ -207,23 +198,6 @@ enum err admin_connect(struct admin *admin, const struct client_member *member,
 	if (err == ERR_OK && (err = census_check_member(admin, out, complaint)) != ERR_OK)
 		admin_disconnect(out);
 	return err;
-}
-
-/* Release 0.1.0 tells its contact only in its status, and so only to an administrator. */
-enum err admin_check_contact(const struct admin *admin, struct admin_connection *connection,
-                             struct complaint *complaint)
-{
-	Craton__Reply *reply = NULL;
-	if (connection->hello->hello->health || (!connection->member->address.is_unix &&
-	                                         tls_identity(admin->tls)->kind != IDENTITY_ADMIN))
-		return ERR_OK;
-	enum err err = admin_exchange(connection, REQUEST_FOR(status, NULL), QUICK_PATIENCE_MS,
-	                              &reply, complaint);
-	if (reply && !view_hears_leader(reply->status))
-		connection->standing = *reply->status->leader ? STANDING_ELECTING
-		                                              : STANDING_CUT_OFF;
-	reply_free(reply);
-	return err == ERR_REFUSED ? ERR_OK : err;
 }
 
 void admin_disconnect(struct admin_connection *connection)

@@ -7,9 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The level of the last release that added checks to administrators' existing requests. */
-#define ADMIN_CHECKS_LEVEL 5
-
 /* ---- members */
 
 void member_mark_set(struct member_mark *mark, const char *name)
@@ -97,7 +94,7 @@ static uint32_t get_checking_level(const Craton__Request *request)
 	/* A node reports success as soon as the cluster has the highest level that it knows. */
 	if (request->body_case == BODY(CLUSTER_UPGRADE))
 		return LEVEL_KNOWN;
-	return ADMIN_CHECKS_LEVEL;
+	return LEVEL_FLOOR;
 }
 
 bool doubt_can_be_settled_by(const struct member_standing *member, const Craton__Request *request)

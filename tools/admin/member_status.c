@@ -134,6 +134,9 @@ static bool fetch_once(struct admin *admin, struct member_status *out)
 			.is_learned = admin_is_learned(admin, connection->member),
 			.cluster = connection->cluster,
 			.is_revoked = connection->has_refused && results[i].err == ERR_REFUSED,
+			.is_too_old = connection->is_too_old,
+			.is_not_serving = connection->codes.fault ==
+			                  CRATON__FAULT__FAULT_NOT_SERVING,
 			.reply = results[i].reply,
 			.complaint = results[i].complaint,
 		};

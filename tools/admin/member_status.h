@@ -24,6 +24,12 @@ struct member_status {
 	/* True if the member has refused this command's certificate because it is revoked. */
 	bool is_revoked;
 
+	/* True if the member runs a release that this command does not support. */
+	bool is_too_old;
+
+	/* True if the member has answered that it does not serve the request now. */
+	bool is_not_serving;
+
 	/* The member's reply, or NULL if the request failed. */
 	Craton__Reply *reply;
 

@@ -71,9 +71,6 @@ static void warn_of_setting(const char *name, const char *value)
 	if (needs_majority)
 		fprintf(stderr, "craton: warning: applications will fail whenever they reach no "
 		                "member that is in contact with a majority\n");
-	if (strcmp(name, "old-tickets") == 0 && strcmp(value, "refuse") == 0)
-		fprintf(stderr, "craton: warning: applications that logged in before the upgrade "
-		                "from 0.1.0 was finished must log in again\n");
 }
 
 static enum err change_setting(struct admin *admin, const char *name, const char *value,
@@ -132,14 +129,6 @@ ADMIN_COMMAND(cluster_set_run)(struct admin *admin, const struct options *option
 			"%s. Root needs no votes after a wait, whose end `craton status` shows",
 			complaint->text);
 	return err;
-}
-
-ADMIN_COMMAND(cluster_end_old_logins_run)(struct admin *admin, const struct options *options,
-                                          struct complaint *complaint)
-{
-	(void)options;
-	json_put_text(json_result(), "old-tickets", "refuse");
-	return change_setting(admin, "old-tickets", "refuse", complaint);
 }
 
 /* The node reads the mechanism's name, because it may know more of them. */

@@ -148,8 +148,7 @@ const struct option_text command_option_texts[] = {
 	    "list.\n" \
 	    "Shows who gains and who loses. On a terminal it asks about an unknown name, and " \
 	    "about a connected client that loses.\n" \
-	    "Only the logins of clients that lose access end; until an upgrade from 0.4.0 is " \
-	    "finished, all logins of the slot do.\n" \
+	    "Only the logins of clients that lose access end.\n" \
 	    "A name without =all, =use or =sign keeps its present rights; a new one gets all.") \
 	ROW(slot_set_run, CURRENT_VIEW, "slot set", "SLOT", \
 	    "conf copying-mechanisms max-bytes max-objects require-login software-keys", \
@@ -227,9 +226,7 @@ const struct option_text command_option_texts[] = {
 	ROW(key_convert_run, PLAIN, "key convert", "LABEL", KEY_OPTIONS, \
 	    "leave a master key's label to its newest version, as Java needs it", \
 	    "Earlier versions get the label \"LABEL (version N)\", now and at each rotation. " \
-	    "Keys from `craton key create` need no conversion.\n" \
-	    "`craton key unwrap LABEL` and `rewrap` of release 0.3.0 then refuse the files of " \
-	    "earlier versions. Its MariaDB plugin still works.") \
+	    "Keys from `craton key create` need no conversion.") \
 	ROW(key_wrap_run, PLAIN, "key wrap", "LABEL", KEY_OPTIONS " force", \
 	    "encrypt standard input with a master key", \
 	    "Takes up to 1 MiB, and prints one line of text. The encryption is authenticated. It " \
@@ -418,12 +415,6 @@ const struct option_text command_option_texts[] = {
 	    "Afterwards no node can be downgraded. Without this command the formats are enabled " \
 	    "a day after the last " \
 	    "node's upgrade. `craton status` shows each node's version.") \
-	ROW(cluster_end_old_logins_run, CURRENT_VIEW, "cluster end-old-logins", NULL, "conf", \
-	    "refuse login tickets of release 0.1.0 from now on", \
-	    "For a cluster that 0.1.0 founded: such tickets can be forged with the cluster " \
-	    "secret. Applications that logged in " \
-	    "before the upgrade from 0.1.0 was finished must log in again. This cannot be " \
-	    "undone.") \
 	ROW(cluster_choose_run, CURRENT_VIEW, "cluster choose", "MECHANISM NODE", "conf force", \
 	    "decide that the slot gives the results of NODE's token for MECHANISM (a name, a " \
 	    "number, or all)", \

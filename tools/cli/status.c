@@ -19,33 +19,16 @@ static enum err build_view(struct admin *admin, struct cluster_status *status,
 			.is_left_behind = reply->is_left_behind,
 			.cluster = reply->cluster,
 			.complaint = member_status(reply) ? NULL : reply->complaint.text,
+			.is_too_old = reply->is_too_old,
+			.is_not_serving = reply->is_not_serving,
 			.status = member_status(reply),
 		};
 	}
 	view_finish(&status->view);
-	if (!view_init(&status->view, answers, status->count,
-	               status->list ? status->list->member_list : NULL, admin->config.file,
+	if (!view_init(&status->view, answers, status->count, NULL, admin->config.file,
 	               clock_wall_ms()))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	return ERR_OK;
-}
-
-static bool needs_list(const struct cluster_view *view)
-{
-	for (size_t i = 0; view->facts && !view->record_count && i < view->count; i++)
-		if (!view->members[i].has_answered)
-			return true;
-	return false;
-}
-
-/* Release 0.2.0 sends the list only on request, and 0.1.0 has none. */
-static void fetch_list(struct admin *admin, struct cluster_status *status)
-{
-	const struct client_member *informed =
-		&admin->config.members[status->view.informed - status->view.members];
-	/* `list` stays NULL. */
-	(void)admin_call_member(admin, informed, REQUEST_FOR_MEMBERS, STATUS_PATIENCE_MS,
-	                        &status->list, NULL);
 }
 
 static bool has_left_behind(const struct cluster_status *status)
@@ -70,10 +53,6 @@ enum err cluster_status_fetch(struct admin *admin, struct cluster_status *out,
 		member_status_fetch(admin, out->replies);
 	}
 
-	enum err err = build_view(admin, out, complaint);
-	if (err != ERR_OK || !needs_list(&out->view))
-		return err;
-	fetch_list(admin, out);
 	return build_view(admin, out, complaint);
 }
 
@@ -114,7 +93,6 @@ enum err cluster_status_fetch_all(struct admin *admin, struct cluster_status *ou
 void cluster_status_release(struct cluster_status *status)
 {
 	view_finish(&status->view);
-	reply_free(status->list);
 	member_status_release(status->replies, status->count);
 }
 

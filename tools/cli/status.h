@@ -10,12 +10,6 @@ struct cluster_status {
 	struct member_status replies[MEMBERS_MAX];
 	size_t count;
 
-	/*
-	 * The list of members, fetched separately if a node's status does not include it. It is
-	 * NULL if it was not needed or could not be fetched.
-	 */
-	Craton__Reply *list;
-
 	/* The combined view. Its first members are those of the struct admin, in the same order. */
 	struct cluster_view view;
 };

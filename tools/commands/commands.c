@@ -512,14 +512,6 @@ static const struct command_choice choices[] = {
 	{ NULL, NULL },
 };
 
-static const char *const getopt_releases[] = {
-	"config check so-pin-file version help", /* 0.1.0 */
-	/* added in 0.2.0 */
-	"from from-so-pin-file fingerprint level accept-level paired so-pin-fd pin-fd background "
-	"yes address copy json",
-	NULL,
-};
-
 static const struct command_hint hints[] = {
 	{ "backup", "craton backup" }, { "checkup", "craton checkup" },
 	{ "doctor", "craton doctor" }, { "key", "craton key" },
@@ -540,5 +532,5 @@ const struct program cratond_program = {
 	.choices = choices,
 	.hints = hints,
 	.option_texts = option_texts,
-	.getopt_releases = getopt_releases,
+	.checks_own_options = true,
 };

@@ -1,5 +1,6 @@
 #include "tools/exam/exam.h"
 #include "common/base/array.h"
+#include "tools/admin/claims.h"
 #include "tools/admin/request.h"
 #include "common/status/vitals.h"
 #include "common/cryptoki/cryptoki.h"
@@ -27,6 +28,20 @@ static void close_channel(struct member_exam *exam)
 }
 
 /* ---- the greeting */
+
+static bool check_release(struct member_exam *exam, const Craton__Reply *reply)
+{
+	struct complaint why;
+	if (claim_check_release(reply, &why) == ERR_OK)
+		return true;
+
+	exam->reach.is_refused = true;
+	finding_set(&exam->reach.problem, FINDING_ERROR, "the node at %s cannot be examined: %s",
+	            exam->member.address_text, why.text);
+	finding_advise(&exam->reach.problem, "Upgrade %s as upgrade.md describes.",
+	               exam->member.name);
+	return false;
+}
 
 static bool check_greeting(struct member_exam *exam, const Craton__Reply *reply)
 {
@@ -77,23 +92,20 @@ static bool exchange_greetings(struct member_exam *exam)
 	                                     deadline_in(exam->reach.timeout_ms), &reply);
 	if (err != ERR_OK)
 		return reach_fail_silent(&exam->reach, err);
-	if (!check_greeting(exam, reply)) {
+	if (!check_greeting(exam, reply) || !check_release(exam, reply)) {
 		reply_free(reply);
 		return false;
 	}
 	reply_free(exam->greeting);
 	exam->greeting = reply;
 	exam->health = reply->hello->health;
-	if (exam->health)
-		exam->clock_ahead_ms = compare_clock(exam->health->wall_ms, before_ms,
-		                                     clock_wall_ms());
+	exam->clock_ahead_ms = compare_clock(exam->health->wall_ms, before_ms, clock_wall_ms());
 	return true;
 }
 
 static bool is_contact_changing(const Craton__NodeHealth *health)
 {
-	return health &&
-	       (health->in_contact != 0) != (health->voters_connected > health->voters / 2);
+	return (health->in_contact != 0) != (health->voters_connected > health->voters / 2);
 }
 
 /* Waits for an election to end, or for the lease of a lost majority to run out. */
@@ -216,12 +228,14 @@ void *exam_run(void *item)
 	exam->reach.timeout_ms = limit_timeout(exam->config->connect_ms);
 	if (!reach_inspect(&exam->reach) || !greet_after_election(exam))
 		return NULL;
-	if (exam->health && node_state_parse(exam->health->state) != NODE_SERVING)
+
+	/* A node that refuses this request says why, which tells more than its state. */
+	exam->members = fetch_body(exam, REQUEST_FOR_MEMBERS);
+	if (node_state_parse(exam->health->state) != NODE_SERVING)
 		fail_serving(exam, exam->health->state);
-	if (exam->health && exam->health->is_witness)
+	if (exam->health->is_witness)
 		return NULL;
-	if (exam->health) /* 0.1.0 does not know the request */
-		exam->members = fetch_body(exam, REQUEST_FOR_MEMBERS);
+
 	exam->slots = fetch_body(exam, REQUEST_FOR(slot_list, NULL));
 	if (exam->slots)
 		fetch_slot(exam);
@@ -259,9 +273,4 @@ void exam_finish(struct member_exam *exam)
 bool exam_is_member(const struct member_exam *exam)
 {
 	return exam->greeting && !exam->is_foreign && !exam->is_left_behind;
-}
-
-const char *exam_version(const struct member_exam *exam)
-{
-	return exam->health ? exam->health->version : "0.1.0";
 }

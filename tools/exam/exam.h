@@ -32,7 +32,7 @@ struct member_exam {
 	 */
 	Craton__Reply *greeting, *members, *slots, *slot;
 
-	/* The health report within `greeting`. It is NULL for a node of release 0.1.0. */
+	/* The health report within `greeting`. It is NULL if `greeting` is. */
 	const Craton__NodeHealth *health;
 
 	/* The number of slots that the client sees and that have the id or label in craton.conf. */
@@ -75,6 +75,3 @@ void exam_finish(struct member_exam *exam);
  * restore or recovery.
  */
 bool exam_is_member(const struct member_exam *exam);
-
-/* Returns the version of cratond that the member runs. Call it only if exam->greeting is set. */
-const char *exam_version(const struct member_exam *exam);

@@ -155,15 +155,9 @@ struct program {
 	/* Help texts of options that differ in certain commands. May be NULL. */
 	const struct option_text *option_texts;
 
-	/* The options of earlier releases that parsed their command line with getopt_long, so that
-	 * command lines written for those releases still work. It is NULL for a program without
-	 * such releases. Otherwise it has one string of option names, separated by spaces, for each
-	 * such release. The oldest comes first, and NULL ends the list.
-	 *
-	 * If the field is set, the listed options may be abbreviated, a short option may be joined
-	 * to its value, and parsing stops at --help or --version. The parser also does not refuse
-	 * an option that belongs to another command, so the program must check that itself. */
-	const char *const *getopt_releases;
+	/* If true, the parser does not refuse an option that belongs to another command, so the
+	 * program must check that itself. */
+	bool checks_own_options;
 };
 
 /* The result of command_parse. Its strings point into argv. */

@@ -14,8 +14,6 @@ struct command_parser {
 	struct command_line *line;
 	/* the first mistake; it is reported once the command is known */
 	const char *error, *culprit;
-	/* True if the help was asked for only by the word `help` before other words. */
-	bool has_help_word;
 };
 
 bool command_lists(const char *list, const char *name)
@@ -50,30 +48,6 @@ static bool begins_with_help(const struct command_line *line)
 }
 
 /* ---- options */
-
-/* The oldest release in which the abbreviation fits an option decides, so that a new option makes
- * no released line ambiguous. */
-static const char *expand_abbreviation(const struct program *program, const char *name,
-                                       size_t *size)
-{
-	for (const char *const *release = program->getopt_releases; release && *release && *size;
-	     release++) {
-		const char *found = NULL;
-		for (const char *at = *release; at; at = strchr(at, ' ')) {
-			at += *at == ' ';
-			if (strncmp(at, name, *size) != 0 || memchr(at, ' ', *size))
-				continue;
-			if (found)
-				return NULL;
-			found = at;
-		}
-		if (found) {
-			*size = strcspn(found, " ");
-			return found;
-		}
-	}
-	return NULL;
-}
 
 static bool is_name(const char *wanted, const char *name, size_t size)
 {
@@ -160,43 +134,26 @@ static void take_long_option(struct command_parser *parser, const char *argument
 			return; /* check_all_option decides, when the whole line is known */
 	}
 
-	if (!option && (name = expand_abbreviation(parser->program, name, &size)))
-		option = find_option(parser->program, name, size);
 	take_option(parser, option == &version_option ? choose_version_option(parser) : option,
 	            equals ? equals + 1 : NULL, argument);
 }
 
-static void take_short_option(struct command_parser *parser, const char *argument)
-{
-	const char *settings = parser->program->settings_option;
-	if (argument[1] == 'c')
-		take_option(parser, find_option(parser->program, settings, strlen(settings)),
-		            argument[2] ? argument + 2 : NULL, argument);
-	else
-		take_option(parser, argument[1] == 'h' ? &help_option : NULL, NULL, argument);
-}
-
-/* Without getopt's rules, any other argument with one dash is an operand, such as a label. */
-static bool is_short_option(const struct program *program, const char *argument)
-{
-	return program->getopt_releases
-	               ? argument[0] == '-' && argument[1]
-	               : strcmp(argument, "-c") == 0 || strcmp(argument, "-h") == 0;
-}
-
+/* Any other argument with one dash than -c and -h is an operand, such as a label. */
 static void read_arguments(struct command_parser *parser)
 {
 	struct command_line *line = parser->line;
 	bool has_options = true;
-	while (parser->next < parser->end &&
-	       !(parser->program->getopt_releases && (line->wants_help || line->wants_version))) {
+	while (parser->next < parser->end) {
 		char *argument = *parser->next++;
 		if (has_options && strcmp(argument, "--") == 0)
 			has_options = false;
 		else if (has_options && strncmp(argument, "--", 2) == 0)
 			take_long_option(parser, argument);
-		else if (has_options && is_short_option(parser->program, argument))
-			take_short_option(parser, argument);
+		else if (has_options && strcmp(argument, "-c") == 0)
+			take_option(parser, find_option(parser->program, "conf", strlen("conf")),
+			            NULL, argument);
+		else if (has_options && strcmp(argument, "-h") == 0)
+			line->wants_help = true;
 		else if (line->word_count <= COMMAND_WORDS_MAX)
 			line->words[line->word_count++] = argument;
 	}
@@ -206,11 +163,6 @@ static void read_arguments(struct command_parser *parser)
 static void check_all_option(struct command_parser *parser)
 {
 	struct command_line *line = parser->line;
-
-	/* With getopt's rules, the arguments after --help have not been read. */
-	for (char **unread = parser->next; unread < parser->end; unread++)
-		if (line->wants_help && strcmp(*unread, ALL_ARGUMENT) == 0)
-			line->wants_all = true;
 
 	bool is_help = line->wants_help || begins_with_help(line);
 	if (line->wants_all && !is_help && !find_option(parser->program, "all", strlen("all")))
@@ -231,7 +183,6 @@ static void take_help_word(struct command_parser *parser)
 		line->words[i] = line->words[i + 1];
 	line->words[line->word_count] = NULL;
 
-	parser->has_help_word = !line->wants_help && !line->wants_version;
 	line->wants_help = true;
 }
 
@@ -259,7 +210,7 @@ static void take_operands(struct command_parser *parser, int first)
 	bool is_list = operand && strstr(operand, "...");
 	int count_max = is_list ? COMMAND_WORDS_MAX - first : named;
 	line->operands = line->words + first;
-	if (line->wants_version || (line->wants_help && parser->program->getopt_releases))
+	if (line->wants_version)
 		return;
 	if (count > count_max)
 		note_error(parser,
@@ -318,11 +269,10 @@ static bool check_without_command(const struct command_parser *parser, FILE *mes
 	struct command_line *line = parser->line;
 	const char *first = line->word_count ? line->words[0] : "";
 	bool is_group = command_is_group(program, first);
-	bool ignores_words = program->getopt_releases && !parser->has_help_word;
 
 	if (line->word_count == 1 && begins_with_help(line))
 		return line->wants_help = true;
-	if ((line->wants_help || line->wants_version) && (ignores_words || !line->word_count))
+	if ((line->wants_help || line->wants_version) && !line->word_count)
 		return true;
 	if (line->wants_help && is_group && line->word_count == 1)
 		return true;
@@ -347,11 +297,11 @@ bool command_parse(const struct program *program, int argc, char **argv, FILE *m
 	check_all_option(&parser);
 	take_help_word(&parser);
 	find_command(&parser);
-	if (parser.error && (line->command || !line->word_count || program->getopt_releases))
+	if (parser.error && (line->command || !line->word_count))
 		return report_error(&parser, "", messages);
 	if (!line->command)
 		return check_without_command(&parser, messages);
-	if (program->getopt_releases || !(parser.culprit = find_foreign_option(program, line)))
+	if (program->checks_own_options || !(parser.culprit = find_foreign_option(program, line)))
 		return true;
 	parser.error = NO_SUCH_OPTION;
 	return report_error(&parser, "--", messages);

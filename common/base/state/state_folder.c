@@ -100,7 +100,7 @@ static enum err read_file(const char *folder, const char *name, struct buf *out,
 
 /* ------------------------------------------------------------------ the lock */
 
-/* The lock file names the process that has it; the first release leaves it empty. */
+/* The lock file names the process that has it, but may still be empty. */
 static enum err complain_of_lock(const struct state_folder *folder, struct complaint *complaint)
 {
 	char pid[32] = "";

@@ -182,20 +182,6 @@ static void help_before_a_command_needs_no_operand(void)
 	                       "  --force                 do it anyway\n");
 }
 
-static void getopt_rules_ignore_words_beside_the_help_option_only(void)
-{
-	struct program program = plain_program;
-	program.getopt_releases = (const char *const[]){ "conf help", NULL };
-
-	CU_ASSERT_TRUE(parse_arguments(&program, "melt --help --melt"));
-	CU_ASSERT_STRING_EQUAL(printed, overview);
-	CU_ASSERT_TRUE(parse_arguments(&program, "help melt --help"));
-	CU_ASSERT_FALSE(parse_arguments(&program, "help melt"));
-
-	CU_ASSERT_TRUE(parse_arguments(&program, "--help --all"));
-	CU_ASSERT_PTR_NOT_NULL(strstr(printed, "key rotate"));
-}
-
 /* ---- wrapping */
 
 #define TEN "123456789 "
@@ -338,8 +324,7 @@ static void huge_word_is_cut(void)
 TESTS("command line", SAY(overview_has_headings_and_names_all_other_commands),
       SAY(full_list_has_commands_without_a_section_but_no_hidden_ones),
       SAY(all_is_refused_outside_a_request_for_help), SAY(group_lists_only_its_own_commands),
-      SAY(help_before_a_command_needs_no_operand),
-      SAY(getopt_rules_ignore_words_beside_the_help_option_only), SAY(line_breaks_after_column_80),
+      SAY(help_before_a_command_needs_no_operand), SAY(line_breaks_after_column_80),
       SAY(quoted_command_breaks_only_if_it_is_longer_than_a_line),
       SAY(row_of_a_table_continues_under_its_second_column),
       SAY(long_term_has_its_text_on_the_next_line),

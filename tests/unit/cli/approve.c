@@ -1,6 +1,7 @@
 /* craton approve and craton approver, against a node that has one act and notes the changes that it
  * gets. */
 #include "tools/cli/command.h"
+#include "common/wire/levels.h"
 #include "tests/check.h"
 #include "tools/cli/approval/approval.h"
 #include "tools/cli/certificate/issue.h"
@@ -26,7 +27,6 @@ static Craton__Act act, *acts[] = { &act };
 static Craton__Approvals approvals;
 static char *voters[] = { TEXT("alice"), TEXT("bob") };
 static char sent[256], authority_text[4096];
-static bool is_old_release, accepts_records;
 
 static void note_vote(const Craton__ApprovalVote *vote)
 {
@@ -46,17 +46,11 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 		craton__tls_state__init(
 			reply->tls_state = fake_alloc(call, sizeof *reply->tls_state));
 		reply->tls_state->authorities = authority_text;
-	} else if (is_old_release) {
-		reply->fault = CRATON__FAULT__FAULT_MALFORMED;
-		reply->is_unknown_request = true;
 	} else if (request->body_case == CRATON__REQUEST__BODY_APPROVAL_LIST) {
 		reply->body_case = CRATON__REPLY__BODY_APPROVALS;
 		reply->approvals = &approvals;
 	} else if (request->body_case == CRATON__REQUEST__BODY_APPROVAL_VOTE) {
 		note_vote(request->approval_vote);
-	} else if (request->body_case == CRATON__REQUEST__BODY_CERTIFICATE_RECORD &&
-	           accepts_records) {
-		snprintf(sent, sizeof sent, "record %s", request->certificate_record->identity);
 	} else if (request->body_case == CRATON__REQUEST__BODY_CERTIFICATE_RECORD) {
 		reply->fault = CRATON__FAULT__FAULT_REFUSED;
 		reply->body_case = CRATON__REPLY__BODY_WAITING_ACT;
@@ -91,7 +85,6 @@ static void reset_node(void)
 		                         .acts = acts,
 		                         .n_acts = 1 };
 	*sent = '\0';
-	is_old_release = accepts_records = false;
 	fake_node_set_health(node, (struct fake_health){ .index = 0 });
 }
 
@@ -188,9 +181,8 @@ static void old_node_and_damaged_list_are_named(void)
 	reset_node();
 	certificate.key.len = 1;
 	runner_check("-c conf approver list", COMMAND_FAILED, "damaged");
-	is_old_release = true;
-	runner_check("-c conf approve", COMMAND_FAILED, "its cratond is too old");
-	runner_check("-c conf approver remove bob", COMMAND_FAILED, "its cratond is too old");
+	fake_node_set_health(node, (struct fake_health){ .level_known = LEVEL_FLOOR - 1 });
+	runner_check("-c conf approve", COMMAND_FAILED, "must be upgraded");
 }
 
 static void check_addition(const struct test_certificate *what, bool with_key, int status,
@@ -274,10 +266,9 @@ static void failure_to_keep_the_key_of_a_waiting_act_is_reported(void)
 	issue_finish(&job);
 }
 
-/* ---- an approver's renewal in a cluster that is not upgraded yet */
+/* ---- an approver's renewal */
 
 #define RENEW_TO(stem) "-c alice.conf approver renew --certificate " stem ".crt --key " stem ".key"
-#define LOSS_WARNING "cancels your waiting acts and your votes, such as for act 7"
 
 static void copy_issued_file(const char *name, const char *suffix)
 {
@@ -299,7 +290,6 @@ static void begin_as_approver(void)
 	static struct key_forms forms;
 	EVP_PKEY *key = NULL;
 	reset_node();
-	accepts_records = true;
 
 	issue_for_alice("present");
 	issue_for_alice("next");
@@ -323,64 +313,26 @@ static void check_handed_over(void)
 	*sent = '\0';
 }
 
-static void same_key_is_only_recorded_if_a_renewal_would_cancel_its_act(void)
+static void approver_with_a_waiting_act_renews_with_either_key(void)
 {
 	begin_as_approver();
-	runner_check(RENEW_TO("present"), COMMAND_OK, "");
-	CU_ASSERT_STRING_EQUAL(sent, "record admin:alice");
-
-	approvals.has_routine_renewal = true;
 	runner_check(RENEW_TO("present"), COMMAND_OK, "");
 	check_handed_over();
-}
 
-static void script_is_warned_only_if_its_own_vote_is_lost(void)
-{
-	begin_as_approver();
-	requester.key.data = keys[1];
-	act.votes = &requester.key;
-	act.n_votes = 1;
 	runner_check(RENEW_TO("next"), COMMAND_OK, "has moved to the new key");
-	CU_ASSERT_PTR_NULL(strstr(runner_printed, LOSS_WARNING));
-	check_handed_over();
-
-	act.votes = &certificate.key;
-	runner_check(RENEW_TO("next"), COMMAND_OK, LOSS_WARNING);
 	check_handed_over();
 }
 
-static void check_declined_renewal(void)
-{
-	runner_check(RENEW_TO("next") " </dev/tty", COMMAND_FAILED, LOSS_WARNING);
-}
-
-static void check_confirmed_renewal(void)
-{
-	runner_check(RENEW_TO("next") " </dev/tty", COMMAND_OK, LOSS_WARNING);
-}
-
-static void loss_of_an_act_needs_a_yes_on_a_terminal(void)
-{
-	begin_as_approver();
-	CU_ASSERT_TRUE(runner_call_on_terminal(check_declined_renewal, "no"));
-	CU_ASSERT_STRING_EQUAL(sent, "");
-
-	CU_ASSERT_TRUE(runner_call_on_terminal(check_confirmed_renewal, "yes"));
-	check_handed_over();
-}
-
-static void timer_renews_no_approver_before_the_upgrade(void)
+static void timer_renews_only_an_approver(void)
 {
 	struct admin admin;
 	struct complaint why = { "" };
 	begin_as_approver();
 	CU_ASSERT_EQUAL_FATAL(admin_open("alice.conf", IDENTITY_ADMIN, &admin, &why), ERR_OK);
 
-	CHECK_EQUAL(approver_check_timer(&admin, &why), ERR_NOT_FOUND);
-	CU_ASSERT_PTR_NOT_NULL(strstr(why.text, "does not renew approvers yet"));
-
-	approvals.has_routine_renewal = true;
 	CHECK_EQUAL(approver_check_timer(&admin, &why), ERR_OK);
+	certificate.key.data = keys[1];
+	CHECK_EQUAL(approver_check_timer(&admin, &why), ERR_NOT_FOUND);
 	admin_close(&admin);
 }
 
@@ -393,7 +345,5 @@ TESTS_WITH("cli approve", set_up, tear_down, SAY(list_shows_words_as_text_with_v
            SAY(approver_needs_a_valid_administrators_certificate_without_its_key),
            SAY(approver_commands_need_their_files), SAY(wait_for_votes_fails_if_the_act_is_gone),
            SAY(failure_to_keep_the_key_of_a_waiting_act_is_reported),
-           SAY(same_key_is_only_recorded_if_a_renewal_would_cancel_its_act),
-           SAY(script_is_warned_only_if_its_own_vote_is_lost),
-           SAY(loss_of_an_act_needs_a_yes_on_a_terminal),
-           SAY(timer_renews_no_approver_before_the_upgrade))
+           SAY(approver_with_a_waiting_act_renews_with_either_key),
+           SAY(timer_renews_only_an_approver))

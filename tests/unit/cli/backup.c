@@ -495,14 +495,6 @@ static void thinning_and_rotation_remove_only_their_own_files(void)
 	CHECK_EQUAL(rmdir(shared), 0);
 }
 
-static void follower_refuses_a_cluster_that_reports_no_changes(void)
-{
-	fake_backups_reset();
-	CHECK_EQUAL(RUN("follow", folder), COMMAND_FAILED);
-	CU_ASSERT_PTR_NOT_NULL(strstr(said, "craton cluster upgrade"));
-	CHECK_EQUAL(nodes[0].begun + nodes[1].begun, 0);
-}
-
 static void rotation_keeps_the_saved_file_and_backups_of_a_cluster_with_the_same_prefix(void)
 {
 	static const struct id twin = { "fake twin" };
@@ -555,7 +547,6 @@ TESTS_WITH("cli backup", start_nodes, stop_nodes, SAY(a_backup_is_saved_checked_
            SAY(backup_with_an_object_but_not_its_slot_is_refused),
            SAY(backup_without_a_majority_warns_and_does_not_count_as_recent),
            SAY(thinning_and_rotation_remove_only_their_own_files),
-           SAY(follower_refuses_a_cluster_that_reports_no_changes),
            SAY(partial_file_is_locked_and_no_link),
            SAY(partial_file_with_a_second_name_receives_no_backup),
            SAY(partial_file_of_another_user_in_a_shared_folder_receives_no_backup),

@@ -5,6 +5,7 @@
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/cli/fake_backups.h"
 #include "tests/unit/cli/runner.h"
+#include "tools/cli/backup/backup_fetch.h"
 #include "tools/cli/backup/backup_folder.h"
 #include "tools/cli/backup/backup_watch.h"
 #include <errno.h>
@@ -84,6 +85,17 @@ int __wrap_unlink(const char *path)
 	return unlink_faults ? take_fault(&unlink_faults) : __real_unlink(path);
 }
 
+/* The command follows until a signal ends it. Here it ends at this time. */
+static deadline_ms follow_end;
+
+typeof(backup_follow) __real_backup_follow, __wrap_backup_follow;
+enum err __wrap_backup_follow(const char *conf, const char *folder, uint64_t days, deadline_ms end,
+                              struct complaint *complaint)
+{
+	CHECK_EQUAL(end, DEADLINE_NEVER);
+	return __real_backup_follow(conf, folder, days, follow_end, complaint);
+}
+
 static void begin_case(void)
 {
 	rename_faults = unlink_faults = write_faults = decay_faults = 0;
@@ -98,8 +110,8 @@ static void begin_case(void)
 
 static void follow_cluster(const char *expected)
 {
-	a->follow_until = b->follow_until = deadline_in(FOLLOW_MS);
-	runner_check("backup follow saved -c conf >reported", 1, expected);
+	follow_end = deadline_in(FOLLOW_MS);
+	runner_check("backup follow saved -c conf >reported", 0, expected);
 }
 
 static void check_saved(bool is_saved)
@@ -112,7 +124,7 @@ static void check_saved(bool is_saved)
 static void unchanged_cluster_is_saved_once_as_a_follower(void)
 {
 	begin_case();
-	follow_cluster("craton cluster upgrade");
+	follow_cluster("");
 
 	check_saved(true);
 	CHECK_EQUAL(a->begun + b->begun, 1);
@@ -151,7 +163,7 @@ static void file_system_that_syncs_no_folder_is_accepted(void)
 {
 	begin_case();
 	sync_fault = (struct sync_fault){ S_IFDIR, EINVAL, UINT_MAX };
-	follow_cluster("craton cluster upgrade");
+	follow_cluster("");
 	check_saved(true);
 }
 
@@ -274,40 +286,16 @@ static void next_member_is_asked_after_late_damage(void)
 	check_saved(true);
 }
 
-static void unchecked_backup_is_the_last_choice_and_displaces_none(void)
-{
-	begin_case();
-	b->checks_rows = true;
-	struct path old = save_old_backup(0, "");
-	CHECK_EQUAL(a->begun, 0);
-
-	b->finds_damage = true;
-	runner_check(path_format("backup save %s --force -c conf", old.text).text, 1, "is kept");
-	runner_check("backup save --folder saved --keep 1 -c conf", 0, "none was removed");
-	runner_check(path_format("backup verify %s", old.text).text, 0, "from b");
-	CU_ASSERT_PTR_NOT_NULL(strstr(runner_printed, "domain show saved/"));
-}
-
-/* Only b checks its rows. Returns the number of its earlier backups that the follower removes. */
-static size_t count_thinned(bool is_b_damaged)
+static void follower_thins_its_earlier_backups(void)
 {
 	struct path files[8];
 	const size_t count = sizeof files / sizeof *files;
 	begin_case();
-	b->checks_rows = true;
 	for (unsigned i = 0; i < count; i++)
 		files[i] = save_old_backup(i, "-follow");
 
-	b->finds_damage = is_b_damaged;
-	follow_cluster("craton cluster upgrade");
-	CHECK_EQUAL(a->noted_ms, is_b_damaged ? FAKE_BACKUP_TAKEN_MS : 0);
-	return count - count_present(files, count);
-}
-
-static void follower_thins_only_after_a_checked_backup(void)
-{
-	CHECK_EQUAL(count_thinned(true), 0);
-	CU_ASSERT_TRUE(count_thinned(false) > 0);
+	follow_cluster("");
+	CU_ASSERT_TRUE(count_present(files, count) < count);
 }
 
 /* The head of the backup stays readable. */
@@ -387,8 +375,8 @@ static void follow_with_clock(void (*after_backup)(void), int64_t time_ms, const
 {
 	a->has_clock = b->has_clock = true;
 	a->after_backup = b->after_backup = after_backup;
-	a->follow_until = b->follow_until = deadline_in(time_ms);
-	runner_check("backup follow saved -c conf >reported", 1, expected);
+	follow_end = deadline_in(time_ms);
+	runner_check("backup follow saved -c conf >reported", 0, expected);
 }
 
 static void check_one_sound_backup(unsigned begun)
@@ -417,7 +405,7 @@ static void damage_without_a_sign_is_found_by_reading_again(void)
 static void touched_backup_is_not_replaced(void)
 {
 	begin_case();
-	follow_with_clock(touch_backup, LONG_FOLLOW_MS, "craton cluster upgrade");
+	follow_with_clock(touch_backup, LONG_FOLLOW_MS, "");
 	check_one_sound_backup(1);
 }
 
@@ -549,29 +537,25 @@ static void tear_down(void)
 	runner_leave_folder();
 }
 
-TESTS_WITH("cli: backup follow", NULL, tear_down,
-           SAY(unchanged_cluster_is_saved_once_as_a_follower),
-           SAY(file_whose_sync_fails_is_neither_kept_nor_recorded),
-           SAY(backup_is_fetched_again_after_a_failed_sync),
-           SAY(backup_is_not_recorded_if_the_sync_of_its_folder_fails),
-           SAY(file_system_that_syncs_no_folder_is_accepted),
-           SAY(no_backup_begins_without_a_majority),
-           SAY(majority_that_is_lost_during_the_backup_is_reported),
-           SAY(failed_rename_leaves_no_partial_file), SAY(rotation_reports_a_failed_removal),
-           SAY(thinning_reports_a_failed_removal_and_goes_on),
-           SAY(only_a_member_without_progress_is_left), SAY(next_member_is_asked_after_late_damage),
-           SAY(unchecked_backup_is_the_last_choice_and_displaces_none),
-           SAY(follower_thins_only_after_a_checked_backup),
-           SAY(rotted_backup_does_not_count_in_rotation), SAY(thinning_keeps_the_only_sound_backup),
-           SAY(altered_latest_backup_is_replaced_at_once),
-           SAY(damage_without_a_sign_is_found_by_reading_again),
-           SAY(touched_backup_is_not_replaced),
-           SAY(backup_that_reaches_the_disk_damaged_is_neither_kept_nor_recorded),
-           SAY(damage_to_every_backup_neither_fills_the_folder_nor_costs_a_sound_one),
-           SAY(lost_backup_is_removed_only_if_damaged_and_of_the_same_era),
-           SAY(other_file_system_without_the_backup_is_refused),
-           SAY(follower_reports_a_failing_disk_but_not_one_failing_member),
-           SAY(follower_reports_that_no_member_gives_a_backup),
-           SAY(collected_backups_are_replaced_without_a_pause_or_a_report),
-           SAY(missing_folder_is_reported_only_by_a_job),
-           SAY(last_member_gets_time_although_it_stalls))
+TESTS_WITH(
+	"cli: backup follow", NULL, tear_down, SAY(unchanged_cluster_is_saved_once_as_a_follower),
+	SAY(file_whose_sync_fails_is_neither_kept_nor_recorded),
+	SAY(backup_is_fetched_again_after_a_failed_sync),
+	SAY(backup_is_not_recorded_if_the_sync_of_its_folder_fails),
+	SAY(file_system_that_syncs_no_folder_is_accepted), SAY(no_backup_begins_without_a_majority),
+	SAY(majority_that_is_lost_during_the_backup_is_reported),
+	SAY(failed_rename_leaves_no_partial_file), SAY(rotation_reports_a_failed_removal),
+	SAY(thinning_reports_a_failed_removal_and_goes_on),
+	SAY(only_a_member_without_progress_is_left), SAY(next_member_is_asked_after_late_damage),
+	SAY(follower_thins_its_earlier_backups), SAY(rotted_backup_does_not_count_in_rotation),
+	SAY(thinning_keeps_the_only_sound_backup), SAY(altered_latest_backup_is_replaced_at_once),
+	SAY(damage_without_a_sign_is_found_by_reading_again), SAY(touched_backup_is_not_replaced),
+	SAY(backup_that_reaches_the_disk_damaged_is_neither_kept_nor_recorded),
+	SAY(damage_to_every_backup_neither_fills_the_folder_nor_costs_a_sound_one),
+	SAY(lost_backup_is_removed_only_if_damaged_and_of_the_same_era),
+	SAY(other_file_system_without_the_backup_is_refused),
+	SAY(follower_reports_a_failing_disk_but_not_one_failing_member),
+	SAY(follower_reports_that_no_member_gives_a_backup),
+	SAY(collected_backups_are_replaced_without_a_pause_or_a_report),
+	SAY(missing_folder_is_reported_only_by_a_job),
+	SAY(last_member_gets_time_although_it_stalls))

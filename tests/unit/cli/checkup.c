@@ -27,7 +27,7 @@ static struct checkup_facts facts;
 static void prepare_node(size_t i)
 {
 	Craton__Status *status = &cluster.nodes[i].status;
-	status->level = status->level_known = VERIFY_LEVEL;
+	status->level = status->level_known = LEVEL_KNOWN;
 	status->verify_passed_ms = NOW_MS;
 	uses[i] = (Craton__Sighting){ .identity = TEXT("client:web"),
 		                      .key = approver_key.key,
@@ -111,7 +111,7 @@ static void optional_protections_only_warn(void)
 
 static void revealing_or_untested_token_only_warns(void)
 {
-	static const int64_t results[] = { DISCLOSURE_DERIVES, DISCLOSURE_SHORTENS, -1,
+	static const int64_t results[] = { DISCLOSURE_DERIVES, DISCLOSURE_SHORTENS,
 		                           DISCLOSURE_UNTESTED };
 	for (size_t i = 0; i < sizeof results / sizeof *results; i++) {
 		prepare_cluster(NODES);
@@ -132,11 +132,6 @@ static void only_a_failed_verification_is_an_error(void)
 	CHECK_LINES("verify~");
 	leader->verify_failed_ms = NOW_MS;
 	CHECK_LINES("verify! verify~");
-
-	prepare_cluster(NODES);
-	leader->level = VERIFY_LEVEL - 1;
-	cluster.nodes[1].vitals.numbers[VITAL_REPAIRED_AGO_S] = 1;
-	CU_ASSERT_PTR_NULL(strpbrk(summarise_checks(), "!?"));
 }
 
 static void missing_safeguards_are_errors(void)
@@ -217,10 +212,6 @@ static void missing_facts_are_unknown(void)
 	leader->n_tokens = 2;
 	CHECK_LINES("authority_timer? client_timers? authority_key? slots? limits~ protection? "
 	            "hardware~ derivation~");
-
-	prepare_cluster(NODES);
-	leader->level = 3;
-	CHECK_LINES("follower? verify~ authority_timer? client_timers? approvers?");
 }
 
 static void no_check_passes_without_a_majority(void)
@@ -238,7 +229,6 @@ static void no_check_passes_without_a_majority(void)
 static void keys_that_applications_may_read_only_warn(void)
 {
 	prepare_cluster(NODES);
-	leader->level = leader->level_known = COPYING_LEVEL;
 	slots.copying = CRATON__COPYING_OFFER__COPYING_OFFERED;
 	CU_ASSERT_PTR_NULL(strstr(summarise_checks(), "derivation"));
 	slot.exposed_keys = 2;
@@ -246,10 +236,6 @@ static void keys_that_applications_may_read_only_warn(void)
 
 	slot.exposed_keys = 0;
 	slots.copying = CRATON__COPYING_OFFER__COPYING_UNKNOWN;
-	CU_ASSERT_PTR_NOT_NULL(strstr(summarise_checks(), "derivation~"));
-
-	slots.copying = CRATON__COPYING_OFFER__COPYING_OFFERED;
-	leader->level = cluster.nodes[1].status.level_known = COPYING_LEVEL - 1;
 	CU_ASSERT_PTR_NOT_NULL(strstr(summarise_checks(), "derivation~"));
 }
 

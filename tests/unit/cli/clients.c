@@ -7,6 +7,7 @@
 
 #define TEXT(literal) ((char *)(uintptr_t)(literal))
 #define ITEMS_MAX 4
+#define LIBRARY "libcraton-pkcs11 in nginx"
 
 static uint8_t keys[2][SHA256_SIZE] = { { 1 }, { 2 } };
 
@@ -51,11 +52,10 @@ static void add_record(const char *identity, uint8_t *key, int64_t recorded_ms, 
 	cluster.entry_pointers[cluster.records.n_entries++] = entry;
 }
 
-static void set_connection(size_t member, Craton__Library library, int64_t last_ms,
-                           int64_t expires_ms)
+static void set_connection(size_t member, const char *program, int64_t last_ms, int64_t expires_ms)
 {
 	cluster.infos[member] = (Craton__ClientInfo){ .name = TEXT("web"),
-		                                      .library = library,
+		                                      .program = TEXT(program),
 		                                      .last_ms = last_ms,
 		                                      .expires_ms = expires_ms,
 		                                      .key = { SHA256_SIZE, keys[0] },
@@ -93,16 +93,14 @@ static void only_clients_get_rows(void)
 static void last_connection_is_the_latest_of_any_member(void)
 {
 	begin_cluster();
-	set_connection(0, CRATON__LIBRARY__LIBRARY_0_2_0, 10, 100);
-	set_connection(1, CRATON__LIBRARY__LIBRARY_UNVERSIONED, 20, 200);
+	set_connection(0, LIBRARY, 10, 100);
+	set_connection(1, LIBRARY, 20, 200);
 	struct client_row row = merge_one();
 	CHECK_EQUAL(row.last_table, 1);
 	CHECK_EQUAL(row.connections, 2);
 	CHECK_EQUAL(row.expires_ms, 200);
-	CU_ASSERT_PTR_EQUAL(row.library, &cluster.infos[0]);
-	set_connection(1, CRATON__LIBRARY__LIBRARY_VERSIONED, 20, 200);
-	CU_ASSERT_PTR_EQUAL(merge_one().library, &cluster.infos[1]);
-	set_connection(1, CRATON__LIBRARY__LIBRARY_NONE, 20, 200);
+	CU_ASSERT_PTR_EQUAL(row.library, &cluster.infos[1]);
+	set_connection(1, "", 20, 200);
 	CU_ASSERT_PTR_EQUAL(merge_one().library, &cluster.infos[0]);
 }
 
@@ -112,14 +110,14 @@ static void expiry_is_that_of_the_newest_record(void)
 	add_record("client:web", keys[1], 2, 100, false);
 	add_record("client:web", keys[0], 1, 900, false);
 	CHECK_EQUAL(merge_one().expires_ms, 100);
-	set_connection(0, CRATON__LIBRARY__LIBRARY_VERSIONED, 10, 900);
+	set_connection(0, LIBRARY, 10, 900);
 	CHECK_EQUAL(merge_one().expires_ms, 100);
 }
 
 static void revoked_certificate_gives_no_expiry(void)
 {
 	begin_cluster();
-	set_connection(0, CRATON__LIBRARY__LIBRARY_VERSIONED, 10, 900);
+	set_connection(0, LIBRARY, 10, 900);
 	add_record("client:web", NULL, 0, 0, true);
 	CHECK_EQUAL(merge_one().expires_ms, 0);
 	add_record("client:web", keys[1], 2, 100, false);

@@ -1,7 +1,6 @@
 #include "tests/unit/cli/fake_backups.h"
 #include "common/backup/file.h"
 #include "common/base/path.h"
-#include "common/wire/levels.h"
 #include "tests/check.h"
 #include <sys/mman.h>
 #include <unistd.h>
@@ -52,7 +51,7 @@ void fake_backups_take(struct backup_node *node)
 	head.taken_ms = node->has_clock ? clock_wall_ms() : FAKE_BACKUP_TAKEN_MS;
 	head.objects = OBJECTS;
 	head.slots = 1;
-	head.is_checked = node->checks_rows;
+	head.is_checked = true;
 	CU_ASSERT_EQUAL_FATAL(backup_writer_begin(fd, "backup", &head, &writer, NULL), ERR_OK);
 	write_slot(writer, node->stray_slot);
 	CU_ASSERT_EQUAL_FATAL(backup_writer_close(writer, hash, NULL), ERR_OK);
@@ -81,14 +80,6 @@ static void reply_status(const struct backup_node *node, struct fake_call *call,
 	reply->status->state = (char *)fake_bytes(call, "serving", 7).data;
 	reply->status->role = reply->status->leader = (char *)fake_bytes(call, "follower", 8).data;
 	reply->status->in_contact = !node->is_cut_off;
-	reply->status->level_known = node->checks_rows ? VERIFY_LEVEL : 0;
-	if (!node->follow_until)
-		return;
-
-	if (deadline_passed(node->follow_until))
-		reply->status->in_contact = true;
-	else
-		reply->status->level = BACKUP_MARK_LEVEL;
 }
 
 static void begin_backup(struct backup_node *node, struct fake_call *call,

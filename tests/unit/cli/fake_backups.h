@@ -39,7 +39,6 @@ extern struct backup_node {
 	void (*after_backup)(void);
 
 	bool has_clock;      /* Its backups have the present time, not FAKE_BACKUP_TAKEN_MS. */
-	bool checks_rows;    /* Its release is later than 0.5.0. */
 	bool finds_damage;   /* It gives up each backup at the end of the writing. */
 	bool is_taken;       /* The test has prepared `data`. */
 	Craton__Fault fault; /* The reply to BackupBegin. */
@@ -47,9 +46,6 @@ extern struct backup_node {
 	bool cannot_commit;  /* BackupEnd finds no majority. */
 	uint32_t stray_slot; /* The slot of the backup's last object, unless it is 0. */
 
-	/* Unless it is 0, the version gate is open until this time. The node then reports a closed
-	 * gate, which is the only event that ends `craton backup follow`. */
-	deadline_ms follow_until;
 } backup_nodes[2];
 
 /* Writes the settings to the absolute path `conf`, and starts the nodes on sockets beside it. */

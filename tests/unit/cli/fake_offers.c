@@ -21,7 +21,7 @@ static struct fake_node *nodes[COUNT(names)];
 
 void fake_offers_reset(void)
 {
-	fake_offers = (struct fake_offers){ .level = RESIDENT_LEVEL };
+	fake_offers = (struct fake_offers){ .count = 0 };
 	fake_offers_set_starting('\0');
 }
 
@@ -30,6 +30,12 @@ void fake_offers_set_starting(char member)
 	for (size_t i = 0; i < COUNT(names); i++)
 		fake_node_set_health(nodes[i],
 		                     (struct fake_health){ .is_starting = *names[i] == member });
+}
+
+void fake_offers_set_too_old(char member)
+{
+	fake_node_set_health(nodes[member - 'a'],
+	                     (struct fake_health){ .level_known = LEVEL_FLOOR - 1 });
 }
 
 struct fake_offer *fake_offers_add(const char *members, const char *label, uint16_t key)
@@ -186,10 +192,7 @@ static void fill_reply(const char *name, const Craton__Request *request, Craton_
 {
 	Craton__Request__BodyCase kind = request->body_case;
 
-	if (kind == CRATON__REQUEST__BODY_OFFER_LIST && *name == fake_offers.old_member) {
-		reply->fault = CRATON__FAULT__FAULT_MALFORMED;
-		reply->is_unknown_request = true;
-	} else if (kind == CRATON__REQUEST__BODY_OFFER_LIST) {
+	if (kind == CRATON__REQUEST__BODY_OFFER_LIST) {
 		reply->may_be_stale = *name == fake_offers.stale_member;
 		list_offers(name, request->offer_list->compared_slot,
 		            REPLY_BODY(reply, OFFER_LIST, offer_list));
@@ -206,7 +209,7 @@ static void fill_reply(const char *name, const Craton__Request *request, Craton_
 	} else if (kind == CRATON__REQUEST__BODY_SLOT_LIST) {
 		list_slots(REPLY_BODY(reply, SLOT_LIST, slot_list));
 	} else if (kind == CRATON__REQUEST__BODY_STATUS) {
-		REPLY_BODY(reply, STATUS, status)->level = fake_offers.level;
+		REPLY_BODY(reply, STATUS, status)->level = LEVEL_KNOWN;
 	}
 }
 

@@ -30,11 +30,9 @@ extern struct fake_offers {
 	struct fake_offer list[FAKE_OFFERS_MAX];
 	size_t count;
 	bool is_attached[FAKE_OFFERS_MAX];
-	uint32_t level;
 
-	/* The member of an older release, the one without a majority, and the one whose token fails
-	 * when it attaches. */
-	char old_member, stale_member, failing_member;
+	/* The member without a majority, and the one whose token fails when it attaches. */
+	char stale_member, failing_member;
 
 	/* The member whose reply to an attachment is lost, and the one that loses the request. */
 	char member_without_reply, member_without_request;
@@ -58,5 +56,8 @@ void fake_offers_reset(void);
 
 /* Makes the member say on connecting that it does not serve yet, until the next reset. */
 void fake_offers_set_starting(char member);
+
+/* Makes the member greet like a node of 0.5.0, until the next reset. */
+void fake_offers_set_too_old(char member);
 
 struct fake_offer *fake_offers_add(const char *members, const char *label, uint16_t key);

@@ -403,8 +403,11 @@ static CK_RV finalise_module(void *reserved)
 	return CKR_OK;
 }
 
+static bool has_told_manufacturer;
+
 static CK_RV get_info(CK_INFO *info)
 {
+	has_told_manufacturer = true;
 	memset(info, ' ', sizeof *info);
 	memcpy(info->manufacturerID, fake_slot->manufacturer, strlen(fake_slot->manufacturer));
 	return CKR_OK;
@@ -521,17 +524,39 @@ static CK_RV destroy_revision(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object
 	return destroy_object(session, object);
 }
 
+static CK_RV record_export(CK_SESSION_HANDLE, CK_OBJECT_HANDLE, const char *)
+{
+	return CKR_CRATON_NOT_RECORDED;
+}
+
+static CK_RV get_exposure(CK_SESSION_HANDLE, CK_ULONG *exposure)
+{
+	*exposure = CK_CRATON_EXPOSURE_UNKNOWN;
+	return CKR_OK;
+}
+
+static CK_RV list_destroyed(CK_SESSION_HANDLE, void (*)(void *, const CK_BYTE *), void *)
+{
+	return CKR_OK;
+}
+
 CK_RV C_GetInterface(CK_UTF8CHAR_PTR name, CK_VERSION_PTR version, CK_INTERFACE_PTR_PTR out,
                      CK_FLAGS flags)
 {
 	static char vendor_name[] = CRATON_INTERFACE_NAME;
-	static struct craton_functions functions = { .version = { 1, 0 },
-		                                     .synchronize = synchronize_view,
+	static struct craton_functions functions = { .synchronize = synchronize_view,
 		                                     .get_backup_state = get_backup_state,
 		                                     .get_pin_generation = get_pin_generation,
-		                                     .destroy_kmip_object = destroy_revision };
+		                                     .destroy_kmip_object = destroy_revision,
+		                                     .record_export = record_export,
+		                                     .get_exposure = get_exposure,
+		                                     .list_destroyed = list_destroyed };
 	static CK_INTERFACE interface = { vendor_name, &functions, 0 };
-	if (fake_slot->lacks_interface || fake_slot->has_source || !name ||
+	bool is_other_maker = fake_slot->has_source && !has_told_manufacturer;
+	has_told_manufacturer = false;
+	functions.version = (CK_VERSION){ 1, fake_slot->has_earlier_interface ? 1 : 3 };
+
+	if (fake_slot->lacks_interface || is_other_maker || !name ||
 	    strcmp((const char *)name, vendor_name) != 0 || flags ||
 	    (version && version->major != 1))
 		return CKR_FUNCTION_FAILED;

@@ -43,7 +43,8 @@ struct fake_slot {
 	enum fake_iv iv;
 	bool garbles_plaintext, shortens_wrapped_keys, has_two_sources;
 
-	/* The module also plays another maker's token, and so lacks Craton's interface. */
+	/* The module also plays another maker's token. It then has Craton's interface only for a
+	 * caller that has just asked for its manufacturer, as key_module_load does. */
 	bool has_source;
 
 	/* The result of a change that fails by changes_until_failure. It is CKR_DEVICE_ERROR at
@@ -62,10 +63,11 @@ struct fake_slot {
 
 	/* 1: every creation, change and destruction fails; 0: none will */
 	unsigned changes_until_failure;
-	bool lacks_interface;      /* like the library of 0.3.0, it has no vendor interface */
-	bool is_stale;             /* `synchronize` returns CKR_CRATON_NOT_CURRENT */
-	unsigned barriers[2];      /* calls of `synchronize`, by `waits` */
-	CK_ULONG new_backup_state; /* CK_CRATON_BACKUP_UNKNOWN at first */
+	bool lacks_interface;       /* like the library of 0.3.0, it has no vendor interface */
+	bool has_earlier_interface; /* like the library of 0.5.0 */
+	bool is_stale;              /* `synchronize` returns CKR_CRATON_NOT_CURRENT */
+	unsigned barriers[2];       /* calls of `synchronize`, by `waits` */
+	CK_ULONG new_backup_state;  /* CK_CRATON_BACKUP_UNKNOWN at first */
 	/* an object gets it right after the next question for the sizes of its attributes */
 	const char *next_label;
 	unsigned logins[FAKE_SOURCE + 1];

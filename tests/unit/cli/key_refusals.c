@@ -274,9 +274,6 @@ static void timer_that_could_never_rotate_fails_at_once(void)
 	check_refusal("key rotate --due", "only the rights `use`");
 	case_slot_info.own_rights = RIGHTS_ALL;
 	runner_check("key rotate --due", 0, "");
-
-	fake_slot->lacks_interface = true;
-	check_refusal("key rotate --due", "cannot tell whether a key is in a backup");
 }
 
 /* ---- Other commands for master keys */

@@ -115,14 +115,17 @@ static void only_unwrapping_works_without_a_current_view(void)
 	runner_check("key unwrap pkcs11:id=%01 <wrapped", 1, "may be out of date");
 }
 
-static void older_library_gives_a_warning_and_keeps_the_earlier_envelope(void)
+static void outdated_library_is_refused_before_the_login(void)
 {
 	begin_with_backup();
+	unsigned logins = fake_slot->logins[FAKE_SLOT];
 	fake_slot->lacks_interface = true;
-	runner_check("key rotate master", 0, "cannot tell");
-	fake_slot_back_up();
-	runner_check("key rewrap master wrapped", 0, "cannot tell");
-	CHECK_EQUAL(read_version("wrapped.earlier"), 1);
+	runner_check("key rotate master", 1, "too old");
+
+	fake_slot->lacks_interface = false;
+	fake_slot->has_earlier_interface = true;
+	runner_check("key rotate master", 1, "too old");
+	CHECK_EQUAL(fake_slot->logins[FAKE_SLOT], logins);
 }
 
 /* ---- one label, one key */
@@ -149,7 +152,7 @@ static void existing_key_keeps_its_labels_until_it_is_converted(void)
 	begin_with_key_of_release_3();
 	runner_check("key rotate master", 0, "craton key convert");
 	check_label(1, "master");
-	runner_check("key convert master", 0, "release 0.3.0");
+	runner_check("key convert master", 0, "now leads to one key");
 	check_label(1, "master (version 1)");
 	CHECK_FLAGS(2, CK_TRUE, CKA_ENCRYPT);
 	fake_slot->objects[1].is_destroyed = true;
@@ -353,7 +356,7 @@ TESTS_WITH("cli key versions", NULL, end_case,
            SAY(earlier_envelope_follows_the_backups),
            SAY(other_file_under_the_name_of_the_earlier_envelope_is_not_lost),
            SAY(only_unwrapping_works_without_a_current_view),
-           SAY(older_library_gives_a_warning_and_keeps_the_earlier_envelope),
+           SAY(outdated_library_is_refused_before_the_login),
            SAY(new_key_leaves_its_label_to_the_newest_version),
            SAY(existing_key_keeps_its_labels_until_it_is_converted),
            SAY(conversion_tells_versions_of_one_number_apart),

@@ -11,7 +11,7 @@ unit_programs += { 'cli-clock': { 'needs': [cli_fakes_dep, cli_dep, certificates
   'approve', 'backup', 'backup_plan', 'foreign_cluster', 'member', 'member_code', 'stale', 'verify',
 ] } }
 unit_programs += { 'cli-checkup': { 'needs': [cli_checkup_dep, declare_dependency(sources: files('../status/cluster.c'))], 'files': ['checkup'] } }
-test('cli: backup_follow', executable('test-cli-backup_follow', 'backup_follow.c', include_directories: top, link_args: '-Wl,--wrap=fsync,--wrap=fdatasync,--wrap=rename,--wrap=unlink',
+test('cli: backup_follow', executable('test-cli-backup_follow', 'backup_follow.c', include_directories: top, link_args: '-Wl,--wrap=fsync,--wrap=fdatasync,--wrap=rename,--wrap=unlink,--wrap=backup_follow',
   dependencies: [cli_fakes_dep, cli_dep, stepped_clock_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
 test('cli: changeover', executable('test-cli-changeover', 'changeover.c', include_directories: top, link_args: '-Wl,--wrap=rename,--wrap=renameat,--wrap=statfs64',
   dependencies: [cli_dep, certificates_support_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)

@@ -464,7 +464,7 @@ static void certificate_alone_does_not_replace_a_file_with_its_key(void)
 
 /* ---- obstacles */
 
-static void contested_request_from_an_older_node_is_neither_signed_nor_installed(void)
+static void contested_request_is_neither_signed_nor_installed(void)
 {
 	begin_case();
 	check_command(HOLDER, 0, "its request waits");
@@ -503,8 +503,7 @@ static void both_keys_of_a_change_get_the_new_passphrase(void)
 	check_command(AUTHORITY " --strict --passphrase-file new", 0, "No certificate is due");
 }
 
-TESTS_WITH("cli: renewal", NULL, tear_down,
-           SAY(contested_request_from_an_older_node_is_neither_signed_nor_installed),
+TESTS_WITH("cli: renewal", NULL, tear_down, SAY(contested_request_is_neither_signed_nor_installed),
            SAY(missing_passphrase_is_reported_while_nothing_is_due),
            SAY(both_keys_of_a_change_get_the_new_passphrase),
            SAY(request_needs_the_signatures_of_both_keys), SAY(request_gains_no_other_name_or_role),

@@ -37,7 +37,7 @@ static void offered_merges_by_identity_and_names_older_members(void)
 	fake_offers_add("b", "copy\x1b", 1);
 	fake_offers_add("b", "card", 2)->refusal = "it wants a PIN for each use";
 	add_secret("ab", "data", 3, 0);
-	fake_offers.old_member = 'c';
+	fake_offers_set_too_old('c');
 
 	runner_check("key offered", 0,
 	             "ca    card   -   rsa   000200000000000000000000  refused  b\n"
@@ -45,7 +45,7 @@ static void offered_merges_by_identity_and_names_older_members(void)
 	             "ca    root   -   rsa   000100000000000000000000  offered  a,b\n"
 	             "b: key card is refused: it wants a PIN for each use\n"
 	             "b: has key root as copy\\x1b\n"
-	             "craton: warning: c: runs an older release");
+	             "craton: warning: c: its cratond");
 	runner_check("key offered --json", 0, "\"name\":\"c\",\"answered\":false,\"too_old\":true");
 }
 
@@ -274,17 +274,6 @@ static void thousand_keys_take_ten_requests(void)
 	           "a:801-900 a:901-1000 ");
 }
 
-static void closed_version_gate_is_explained(void)
-{
-	fake_offers_reset();
-	fake_offers_add("a", "root", 1);
-	fake_offers.level = 4;
-
-	runner_check("key offered", 0, "root");
-	runner_check("key attach root --slot ca", 1, "`craton cluster upgrade`");
-	runner_check("slot set ca --software-keys refuse", 1, "`craton cluster upgrade`");
-}
-
 static void wrong_command_lines_change_nothing(void)
 {
 	fake_offers_reset();
@@ -358,6 +347,5 @@ TESTS_WITH("cli resident", fake_offers_start, fake_offers_stop,
            SAY(secret_key_that_turns_out_to_differ_is_never_attached),
            SAY(missing_check_value_makes_no_second_key), SAY(keys_without_label_can_be_chosen),
            SAY(batches_stay_the_same_while_acts_are_approved), SAY(thousand_keys_take_ten_requests),
-           SAY(closed_version_gate_is_explained), SAY(wrong_command_lines_change_nothing),
-           SAY(list_names_holders_and_promises_no_backup), SAY(detach_all_sends_batches),
-           SAY(detach_fails_while_the_act_of_one_batch_waits))
+           SAY(wrong_command_lines_change_nothing), SAY(list_names_holders_and_promises_no_backup),
+           SAY(detach_all_sends_batches), SAY(detach_fails_while_the_act_of_one_batch_waits))

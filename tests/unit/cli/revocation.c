@@ -220,7 +220,6 @@ static struct fake_node *start_node(void)
 	runner_write("conf", path_format("[member a]\naddress = unix:%s\n", socket.text).text);
 
 	list.base.descriptor = &craton__certificate_list_reply__descriptor;
-	list.keeps_entries = true;
 	mutations = 0;
 	return fake_node_start("a", socket.text, answer_request, NULL);
 }

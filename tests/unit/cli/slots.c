@@ -66,7 +66,6 @@ static void list_shows_rights_below_all(void)
 	CHECK_EQUAL(slot_get_rights(&slot, "client:a"), RIGHTS_ALL);
 	slot.allowed = names;
 	slot.n_allowed = 3;
-	CHECK_EQUAL(slot_get_rights(&slot, "client:a"), RIGHTS_ALL); /* from a node of 0.3.0 */
 	slot.rights = rights;
 	slot.n_rights = 3;
 	who_print(&slot, text, sizeof text);

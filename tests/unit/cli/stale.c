@@ -36,7 +36,6 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 		break;
 	case CRATON__REQUEST__BODY_STATUS:
 		SET_BODY(STATUS, status, status);
-		reply->status->level = 3;
 		break;
 	case CRATON__REQUEST__BODY_INVENTORY:
 		SET_BODY(INVENTORY, inventory, inventory_page);

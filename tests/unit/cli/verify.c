@@ -15,7 +15,7 @@
 
 static struct verified_node {
 	const char *name;
-	uint32_t page_size, level;
+	uint32_t page_size;
 	Craton__VerifyResult odd_result;
 	uint64_t odd_fingerprint;
 	bool lacks_odd, loses_odd;
@@ -46,8 +46,7 @@ static void reply_status(const struct verified_node *node, struct fake_call *cal
 	status->state = wire_text("serving");
 	status->leader = wire_text("a");
 	status->in_contact = true;
-	status->level = VERIFY_LEVEL;
-	status->level_known = node->level;
+	status->level = status->level_known = LEVEL_KNOWN;
 	status->digest = fake_bytes(call, "digest", 6);
 
 	status->n_peers = 1;
@@ -119,8 +118,8 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 
 static void reset_nodes(void)
 {
-	a = (struct verified_node){ "a", 256, VERIFY_LEVEL, .odd_result = RESULT(OPENED) };
-	b = (struct verified_node){ "b", 37, VERIFY_LEVEL, .odd_result = RESULT(OPENED) };
+	a = (struct verified_node){ "a", 256, .odd_result = RESULT(OPENED) };
+	b = (struct verified_node){ "b", 37, .odd_result = RESULT(OPENED) };
 	recorded = "nothing";
 }
 
@@ -176,8 +175,7 @@ static void damaged_state_fails_although_all_keys_open(void)
 
 static void unchecked_member_keeps_the_run_from_passing(void)
 {
-	b.level = VERIFY_LEVEL - 1;
-	check_verify("nothing", "cannot verify; upgrade it");
+	reset_nodes();
 	b.is_stale = true;
 	check_verify("nothing", "may lack keys");
 

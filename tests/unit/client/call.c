@@ -65,17 +65,10 @@ static enum err send_unlock(struct refusal first, struct refusal second)
 
 static void unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade(void)
 {
-	static const struct refusal releases[] = {
-		{ .text = "no such request is known to this node" },
-		{ .text = "this node does not know the request; upgrade it if the client is "
-		          "newer" },
-		{ .text = "any text", .sends_code = true },
-	};
-	for (size_t i = 0; i < sizeof releases / sizeof *releases; i++) {
-		CHECK_EQUAL(send_unlock(releases[i], (struct refusal){ .text = NULL }), ERR_OK);
-		CHECK_EQUAL(send_unlock(releases[i], releases[i]), ERR_REFUSED);
-		CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "too old for this command"));
-	}
+	const struct refusal unknown = { .text = "any text", .sends_code = true };
+	CHECK_EQUAL(send_unlock(unknown, (struct refusal){ .text = NULL }), ERR_OK);
+	CHECK_EQUAL(send_unlock(unknown, unknown), ERR_REFUSED);
+	CU_ASSERT_TRUE(admin.codes.is_unknown_request);
 }
 
 static void other_refusal_is_final(void)

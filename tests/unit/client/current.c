@@ -1,6 +1,6 @@
 /* The choice of a member, and whether its reply is current, against three nodes. Time passes only
  * while all threads wait. */
-#include "tools/admin/admin.h"
+#include "tools/admin/member_status.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"
@@ -164,7 +164,6 @@ static void member_out_of_contact_gets_no_read(void)
 		{ .index = NEW, .lacks_lease = true, .is_disconnected = true },
 		{ .index = NEW, .lacks_lease = true },
 		{ .index = NEW, .is_disconnected = true },
-		{ .index = NEW, .lacks_lease = true, .is_first_release = true },
 	};
 	for (size_t i = 0; i < sizeof healths / sizeof *healths; i++) {
 		start_cluster(false);
@@ -406,24 +405,39 @@ static void avoided_member_is_used_only_if_no_other_answers(void)
 	CHECK_EQUAL(a->mutations, 1);
 }
 
-static void refusal_goes_to_one_more_member_of_this_release(void)
+static void refusal_goes_to_one_more_member(void)
 {
 	start_cluster(true);
-	set_health(c, (struct fake_health){ .index = NEW, .level_known = LEVEL_KNOWN });
-	a->refuses = c->refuses = true;
+	a->refuses = b->refuses = true;
 	CHECK_EQUAL(log_out(), ERR_REFUSED);
 	CHECK_EQUAL(complaint.text[0], 'a');
 
-	c->refuses = false;
+	b->refuses = false;
 	CHECK_EQUAL(log_out(), ERR_OK);
-	CHECK_EQUAL(b->mutations, 0);
+	CHECK_EQUAL(c->mutations, 0);
 }
 
-static void member_of_level_5_overrules_a_refusal_but_not_that_of_the_upgrade(void)
+static void member_older_than_the_previous_release_gets_no_request(void)
 {
 	start_cluster(true);
-	set_health(b, (struct fake_health){ .index = NEW, .level_known = 4 });
-	set_health(c, (struct fake_health){ .index = NEW, .level_known = 5 });
+	set_health(a, (struct fake_health){ .index = NEW, .is_first_release = true });
+	set_health(b, (struct fake_health){ .index = NEW, .level_known = LEVEL_FLOOR - 1 });
+	set_health(c, (struct fake_health){ .index = NEW, .level_known = LEVEL_FLOOR });
+	CU_ASSERT_STRING_EQUAL(read_slots(), "c");
+
+	struct member_status statuses[NODES];
+	member_status_fetch(&admin, statuses);
+	for (size_t i = 0; i < NODES; i++)
+		CHECK_EQUAL(statuses[i].is_too_old, &nodes[i] != c);
+	member_status_release(statuses, NODES);
+	CHECK_EQUAL(fake_node_requests(a->fake) + fake_node_requests(b->fake), 0);
+}
+
+static void previous_release_overrules_a_refusal_but_not_that_of_the_upgrade(void)
+{
+	start_cluster(true);
+	set_health(b, (struct fake_health){ .index = NEW, .level_known = LEVEL_FLOOR - 1 });
+	set_health(c, (struct fake_health){ .index = NEW, .level_known = LEVEL_FLOOR });
 	a->refuses = true;
 	CHECK_EQUAL(admin_mutate(&admin, REQUEST_FOR(cluster_upgrade, NULL), NULL, &complaint),
 	            ERR_REFUSED);
@@ -437,7 +451,6 @@ static void member_of_level_5_overrules_a_refusal_but_not_that_of_the_upgrade(vo
 static void refused_pin_goes_to_no_second_member(void)
 {
 	start_cluster(true);
-	set_health(b, (struct fake_health){ .index = NEW, .level_known = LEVEL_KNOWN });
 	a->refuses = true;
 	CHECK_EQUAL(admin_mutate(&admin, REQUEST_FOR(slot_pin, NULL), NULL, &complaint),
 	            ERR_REFUSED);
@@ -538,8 +551,9 @@ TESTS_WITH("client current", set_up, tear_down,
            SAY(index_from_the_files_of_the_command_is_never_taken_back),
            SAY(minority_cannot_refute_an_index), SAY(era_above_the_own_index_is_false),
            SAY(avoided_member_is_used_only_if_no_other_answers),
-           SAY(refusal_goes_to_one_more_member_of_this_release),
-           SAY(member_of_level_5_overrules_a_refusal_but_not_that_of_the_upgrade),
+           SAY(refusal_goes_to_one_more_member),
+           SAY(member_older_than_the_previous_release_gets_no_request),
+           SAY(previous_release_overrules_a_refusal_but_not_that_of_the_upgrade),
            SAY(refused_pin_goes_to_no_second_member),
            SAY(false_number_of_voters_keeps_no_false_index),
            SAY(restored_member_needs_no_confirmation_by_its_voters),

@@ -175,7 +175,7 @@ static void retirement_is_refused_while_a_connected_peer_is_silent(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(objection.text, "not every node has reported"));
 }
 
-/* The fake report has no count of old states, and neither has one of release 0.5.0. */
+/* The fake report has no count of old states. */
 static void retirement_accepts_a_new_report_without_the_count(void)
 {
 	CU_ASSERT_STRING_EQUAL(review_retirement((struct arrivals){ -1500, 500, 2500 }).text, "");

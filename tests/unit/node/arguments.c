@@ -116,27 +116,13 @@ static void wrong_words_are_refused(void)
 	CHECK_LINE("domain melt", "refused");
 }
 
-static void released_forms_of_getopt_keep_their_meaning(void)
+static void options_are_not_abbreviated(void)
 {
-	CHECK_WHOLE_LINE("restore --con=FILE --ad host:1 --cop --y -- --backup", "accepted");
-	CU_ASSERT_STRING_EQUAL(arguments.config_file, "FILE");
-	CU_ASSERT_STRING_EQUAL(arguments.restore.address, "host:1");
+	CHECK_WHOLE_LINE("restore --conf=FILE --address host:1 --copy -- --backup", "accepted");
 	CU_ASSERT_STRING_EQUAL(arguments.restore.backup, "--backup");
-	CU_ASSERT_TRUE(arguments.restore.is_copy && arguments.restore.is_yes);
-	CHECK_WHOLE_LINE("domain -cFILE create --so so --l user", "accepted");
-	CU_ASSERT_STRING_EQUAL(arguments.config_file, "FILE");
-	CU_ASSERT_STRING_EQUAL(arguments.so_pin_file, "so");
-	CHECK_EQUAL(arguments.domain.level, DOMAIN_USER);
-	CHECK_LINE("domain admit --pin 4", "accepted");
-	CHECK_EQUAL(arguments.domain.pin_fd, 4);
-	CHECK_WHOLE_LINE("melt --he --melt", "accepted");
-	CU_ASSERT_TRUE(arguments.line.wants_help);
-	CHECK_WHOLE_LINE("restore --v", "accepted");
-	CU_ASSERT_TRUE(arguments.line.wants_version);
-	CHECK_LINE("--c", "refused");
+	CHECK_LINE("restore backup --cop", "refused");
+	CHECK_LINE("restore backup -x", "refused");
 	CHECK_LINE("--melt --help", "refused");
-	CHECK_LINE("restore -x", "refused");
-	CHECK_WHOLE_LINE("init --softh", "refused");
 }
 
 static void only_init_and_join_run_without_settings(void)
@@ -190,9 +176,8 @@ static void every_command_takes_json_unless_it_prints_other_data(void)
 
 static void settings_option_has_three_spellings(void)
 {
-	static const char *const lines[] = { "-c X pin",     "pin -cX",        "--conf X pin",
-		                             "pin --conf=X", "--config=X pin", "pin --config X",
-		                             "pin --co X",   "pin --confi X" };
+	static const char *const lines[] = { "-c X pin", "--conf X pin", "pin --conf=X",
+		                             "--config=X pin", "pin --config X" };
 	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
 		CU_ASSERT_PTR_NOT_NULL(strstr(parse_line("", lines[i]), "accepted"));
 		CU_ASSERT_STRING_EQUAL(arguments.config_file ? arguments.config_file : lines[i],
@@ -206,5 +191,5 @@ TESTS("node/arguments", SAY(every_command_takes_json_unless_it_prints_other_data
       SAY(harmless_option_of_another_command_causes_a_warning),
       SAY(each_command_takes_its_own_options), SAY(wrong_words_are_refused),
       SAY(witness_takes_no_option_for_a_token), SAY(extract_needs_a_slot),
-      SAY(released_forms_of_getopt_keep_their_meaning),
-      SAY(only_init_and_join_run_without_settings), SAY(tables_of_commands_and_options_agree))
+      SAY(options_are_not_abbreviated), SAY(only_init_and_join_run_without_settings),
+      SAY(tables_of_commands_and_options_agree))

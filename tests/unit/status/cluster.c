@@ -14,11 +14,11 @@ static void reset_node(struct test_node *node, size_t index)
 	node->record = (Craton__Member)CRATON__MEMBER__INIT;
 	node->status = (Craton__Status)CRATON__STATUS__INIT;
 	node->status.node = node->peer.name = node->record.name = name;
-	node->status.version = node->peer.version = TEXT("0.3.0");
+	node->status.version = node->peer.version = TEXT("0.6.0");
 	node->status.role = TEXT(index ? "follower" : "leader");
 	node->status.leader = TEXT("a");
 	node->status.in_contact = node->peer.voter = node->peer.connected = true;
-	node->status.level = node->status.level_known = 3;
+	node->status.level = node->status.level_known = 6;
 	node->status.objects = 1;
 	node->status.backup_ms = NOW_MS - DAY_MS;
 	node->status.spares = cluster.spares;
@@ -87,11 +87,9 @@ static void complete_node(struct test_node *node)
 		                                   node->packed };
 	node->peer.is_suspended = node->status.is_suspended;
 	node->peer.duty = node->status.duty;
-	node->status.vitals = node->is_released ? (ProtobufCBinaryData){ 0, NULL }
-	                                        : node->peer.vitals;
-	if (!node->is_released || !*node->status.state)
-		node->status.state =
-			TEXT(node_state_name((enum node_state)node->vitals.numbers[VITAL_STATE]));
+	node->status.vitals = node->peer.vitals;
+	node->status.state =
+		TEXT(node_state_name((enum node_state)node->vitals.numbers[VITAL_STATE]));
 	node->status.peers = node->peers;
 	node->status.n_peers = 0;
 	for (struct test_node *other = cluster.nodes; other < cluster.nodes + cluster.count;
@@ -107,9 +105,6 @@ static const struct cluster_view *take_view(size_t asked, const char *file)
 		complete_node(&cluster.nodes[i]);
 		answers[i] = cluster.nodes[i].answer;
 	}
-	for (size_t i = 1; i < cluster.count; i++)
-		if (cluster.nodes[0].is_released || cluster.nodes[i].is_released)
-			cluster.nodes[i].peer.vitals.len = 0;
 	view_finish(&cluster.view);
 	if (!view_init(&cluster.view, answers, asked, NULL, file, NOW_MS))
 		abort();

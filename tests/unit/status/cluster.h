@@ -13,7 +13,6 @@ struct test_node {
 	Craton__PeerStatus peer; /* as the others see it */
 	Craton__Member record;
 	struct vitals vitals;
-	bool is_released; /* it runs 0.2.0: no vitals in its Status */
 	uint8_t packed[VITALS_SIZE_MAX];
 	Craton__PeerStatus *peers[4];
 };

@@ -122,7 +122,7 @@ static void new_files_replace_the_old_ones_of_their_host(void)
 	CHECK_USED(820, "AB");
 }
 
-static void host_of_an_older_library_is_known_by_its_address(void)
+static void host_without_an_installation_is_known_by_its_address(void)
 {
 	add_use(begin_case(), 0, 0, 819);
 	Craton__Sighting *use = add_use(add_record('B', 815), 0, 820, 820);
@@ -191,7 +191,7 @@ static void renewal_that_keeps_the_key_leaves_one_certificate(void)
 TESTS("status: expiry", SAY(last_usable_record_and_approver_count_without_a_connection),
       SAY(successor_counts_once_it_is_fetched), SAY(idle_second_host_counts_until_after_its_expiry),
       SAY(new_files_replace_the_old_ones_of_their_host),
-      SAY(host_of_an_older_library_is_known_by_its_address),
+      SAY(host_without_an_installation_is_known_by_its_address),
       SAY(clone_counts_while_it_uses_a_renewed_key),
       SAY(server_that_cannot_reload_counts_until_it_restarts),
       SAY(unseen_record_replaces_only_keys_that_were_not_used_since),

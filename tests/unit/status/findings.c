@@ -106,25 +106,6 @@ static void each_bad_vital_has_the_same_finding_in_status_and_page(void)
 	}
 }
 
-static void trusted_token_of_an_older_release_is_noted_as_untested(void)
-{
-	Craton__MemberToken token = CRATON__MEMBER_TOKEN__INIT, *tokens[] = { &token };
-	token.node = TEXT("c");
-	token.level = TEXT("trusted");
-	cluster_reset(3);
-	a->status.tokens = b->status.tokens = c->status.tokens = tokens;
-	a->status.n_tokens = b->status.n_tokens = c->status.n_tokens = 1;
-	CHECK_BOTH("");
-
-	c->vitals.numbers[VITAL_PAIR_EXPOSES] = -1;
-	CHECK_BOTH("c:token_untested");
-	c->vitals.numbers[VITAL_DISCLOSURE] = -1;
-	CHECK_BOTH("c:token_untested c:reveal_test_missing");
-
-	token.level = TEXT("user");
-	CHECK_BOTH("");
-}
-
 static void wrong_token_has_one_finding(void)
 {
 	cluster_reset(3);
@@ -136,15 +117,13 @@ static void wrong_token_has_one_finding(void)
 	CHECK_BOTH("c:token_computes_wrongly!");
 }
 
-static void only_long_running_node_of_this_release_counts_as_unchecked(void)
+static void only_long_running_node_counts_as_unchecked(void)
 {
 	cluster_reset(3);
 	c->vitals.numbers[VITAL_CHECKED_AGO_S] = 9 * STATUS_DAY_S;
 	CHECK_BOTH("");
 	c->vitals.numbers[VITAL_UPTIME_S] = 4 * STATUS_DAY_S;
 	CHECK_BOTH("c:state_unchecked");
-	c->vitals.numbers[VITAL_CHECKED_AGO_S] = -1;
-	CHECK_BOTH("");
 	c->vitals.numbers[VITAL_CHECKED_AGO_S] = 0;
 	CHECK_BOTH("c:state_unchecked");
 
@@ -427,7 +406,7 @@ static void outsiders_do_not_speak_for_the_cluster(void)
 {
 	cluster_reset(3);
 	a->answer.is_foreign = true;
-	a->status.accepts_old_tickets = true;
+	a->status.audit_hold_seconds = 1;
 	CHECK_STATUS("a:member_foreign! no_redundancy");
 	a->answer.is_foreign = false;
 	a->answer.is_left_behind = true;
@@ -448,25 +427,45 @@ static void records_show_invited_and_removed_members(void)
 	CHECK_PAGE("");
 }
 
-static void released_nodes_are_judged_without_vitals(void)
+static void member_that_is_too_old_or_refuses_is_shown_with_its_reason(void)
 {
+	for (int is_too_old = 0; is_too_old < 2; is_too_old++) {
+		cluster_reset(3);
+		cluster_stop(2);
+		c->answer.complaint = "c: the reason";
+		c->answer.is_too_old = is_too_old;
+		c->answer.is_not_serving = !is_too_old;
+		CHECK_STATUS("c:member_unreachable! no_redundancy");
+
+		struct cluster_finding finding;
+		const struct cluster_view *view = cluster_view_listed(3);
+		CU_ASSERT_FATAL(status_find_trouble(view, &view->members[2], &finding));
+		CHECK_EQUAL(finding.id, is_too_old ? FINDING_TOO_OLD : FINDING_REFUSING);
+		CU_ASSERT_STRING_EQUAL(finding.text, "the reason");
+	}
+}
+
+static void outdated_library_of_any_member_is_named_once(void)
+{
+	Craton__ClientInfo web = { .name = TEXT("client:web"),
+		                   .version = TEXT("0.5.0"),
+		                   .program = TEXT("nginx") };
+	Craton__ClientInfo db = { .name = TEXT("client:db"),
+		                  .version = TEXT("0.3.0"),
+		                  .program = TEXT("mariadbd") };
+	Craton__ClientInfo *libraries[] = { &web, &db };
+
 	cluster_reset(3);
-	c->is_released = true;
-	CHECK_STATUS("");
-	CHECK_PAGE("c:member_silent");
-	c->status.certificate_seconds = -1;
-	c->status.state = TEXT("token out");
-	CHECK_STATUS("c:token_out! c:certificate_expired!");
-	c->status.certificate_seconds = 0;
-	c->status.state = TEXT("of a later release");
-	CHECK_STATUS("c:member_not_serving!");
-	a->is_released = true;
-	CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_listed(2)), "c:member_unlisted");
+	b->status.outdated_libraries = c->status.outdated_libraries = libraries;
+	b->status.n_outdated_libraries = c->status.n_outdated_libraries = 1;
+	CHECK_STATUS("library_outdated");
+	c->status.n_outdated_libraries = 2;
+	CHECK_STATUS("library_outdated library_outdated");
 }
 
 static void client_sees_redundancy_from_numbers(void)
 {
-	Craton__NodeHealth health = { .version = TEXT("0.2.0"),
+	Craton__NodeHealth health = { .version = TEXT("0.6.0"),
 		                      .state = TEXT("serving"),
 		                      .in_contact = true,
 		                      .voters = 3,
@@ -475,7 +474,7 @@ static void client_sees_redundancy_from_numbers(void)
 	const char *const expected[] = { "", "no_redundancy", "no_redundancy" };
 	for (size_t i = 0; i < 3; i++) {
 		struct cluster_view view;
-		health.voters_working = i == 1 ? 2 : 0;
+		health.voters_working = i ? 2 : 3;
 		health.voters_connected = i == 2 ? 2 : 3;
 		CU_ASSERT_FATAL(view_init(&view, &answer, 1, NULL, "craton.conf", NOW_MS));
 		CU_ASSERT_STRING_EQUAL(list_codes(&view), expected[i]);
@@ -563,20 +562,17 @@ static void check_of_a_spare_ends_with_a_recovery(void)
 	CHECK_BOTH("spare_check_outdated");
 }
 
-static void unfinished_upgrade_is_noted_without_reminders(void)
+static void unfinished_upgrade_and_lowered_audit_are_noted(void)
 {
 	cluster_reset(3);
-	a->status.level = 1;
-	a->status.backup_ms = 0;
-	a->status.n_spares = 0;
-	a->status.accepts_old_tickets = c->is_released = true;
+	a->status.level_known++;
 	c->peer.version = TEXT("");
-	CHECK_BOTH("upgrade_unfinished c:member_outdated old_tickets");
+	CHECK_BOTH("c:member_outdated");
 	cluster_reset(3);
 	a->status.audit_hold_seconds = 1;
 	CHECK_BOTH("audit_lowered");
 	cluster_reset(3);
-	a->status.level = 2;
+	a->status.level_known++;
 	a->status.gate_seconds = 1;
 	CHECK_BOTH("upgrade_ready");
 }
@@ -757,16 +753,13 @@ static void vitals_of_other_releases_are_read_and_short_ones_refused(void)
 	size -= numbers_end - released_end +
 	        sizeof(uint32_t) * (VITAL_TEXT_COUNT - VITAL_TEXT_COUNT_MIN);
 	CU_ASSERT_FATAL(vitals_unpack(packed, size, &received));
-	CHECK_EQUAL(received.numbers[VITAL_MISADDRESSED], -1);
-	CU_ASSERT_STRING_EQUAL(received.texts[VITAL_WRITE_FAILURE], "");
 	while (size--)
 		CU_ASSERT_FALSE(vitals_unpack(packed, size, &received));
 }
 
 TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_page),
-      SAY(trusted_token_of_an_older_release_is_noted_as_untested), SAY(failed_reload_fails),
-      SAY(wrong_token_has_one_finding),
-      SAY(only_long_running_node_of_this_release_counts_as_unchecked),
+      SAY(failed_reload_fails), SAY(wrong_token_has_one_finding),
+      SAY(only_long_running_node_counts_as_unchecked),
       SAY(partial_status_does_not_speak_for_the_cluster),
       SAY(certificate_has_the_finding_of_its_remaining_time),
       SAY(due_certificate_of_any_member_in_contact_is_reported),
@@ -782,13 +775,14 @@ TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_p
       SAY(majority_of_hung_disks_is_no_majority), SAY(client_learns_of_a_majority_of_hung_disks),
       SAY(isolated_member_that_hears_the_leader_is_not_sent_to_its_clock),
       SAY(last_failing_token_is_critical), SAY(outsiders_do_not_speak_for_the_cluster),
-      SAY(records_show_invited_and_removed_members), SAY(released_nodes_are_judged_without_vitals),
-      SAY(client_sees_redundancy_from_numbers), SAY(different_digests_at_one_index_fail),
-      SAY(clone_and_draining_member_do_not_fail),
+      SAY(records_show_invited_and_removed_members),
+      SAY(member_that_is_too_old_or_refuses_is_shown_with_its_reason),
+      SAY(outdated_library_of_any_member_is_named_once), SAY(client_sees_redundancy_from_numbers),
+      SAY(different_digests_at_one_index_fail), SAY(clone_and_draining_member_do_not_fail),
       SAY(only_disagreeing_tokens_and_disputed_calls_fail),
       SAY(directory_is_nearly_full_at_four_fifths), SAY(remains_of_a_former_domain_are_warnings),
       SAY(check_of_a_spare_ends_with_a_recovery),
-      SAY(unfinished_upgrade_is_noted_without_reminders),
+      SAY(unfinished_upgrade_and_lowered_audit_are_noted),
       SAY(waiting_acts_and_roots_wait_are_announced),
       SAY(backup_is_due_after_eight_days_if_there_are_objects),
       SAY(change_in_no_backup_is_reported_sooner_with_a_follower),

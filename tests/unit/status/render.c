@@ -53,7 +53,7 @@ static void row_shows_duty_contact_and_standing(void)
 {
 	cluster_reset(3);
 	b->status.duty = CRATON__DUTY__DUTY_DRAINING;
-	CU_ASSERT_STRING_EQUAL(print_row(3, 1), "follower serving draining yes 0 0 0 0 1 0.3.0");
+	CU_ASSERT_STRING_EQUAL(print_row(3, 1), "follower serving draining yes 0 0 0 0 1 0.6.0");
 	b->status.leader = TEXT("");
 	check_contains(print_row(3, 1), "follower isolated ");
 	b->answer.is_foreign = true;
@@ -66,11 +66,11 @@ static void unlisted_member_has_a_row_from_its_peers(void)
 {
 	cluster_reset(3);
 	c->vitals.numbers[VITAL_STATE] = NODE_TOKEN_OUT;
-	CU_ASSERT_STRING_EQUAL(print_row(2, 2), "follower token out active yes - - - - - 0.3.0");
+	CU_ASSERT_STRING_EQUAL(print_row(2, 2), "follower token out active yes - - - - - 0.6.0");
 	check_contains(print_json(2),
 	               "\"unnamed\":[{\"name\":\"c\",\"voter\":true,\"connected\":true,\"heard_ms_"
 	               "ago\":0,\"match_index\":0,\"duty\":\"active\","
-	               "\"version\":\"0.3.0\",\"address\":\"\",\"reachable\":false,\"role\":"
+	               "\"version\":\"0.6.0\",\"address\":\"\",\"reachable\":false,\"role\":"
 	               "\"follower\",\"state\":\"token out\",\"healthy\":false,");
 }
 
@@ -143,7 +143,7 @@ static void age_of_the_backup_is_shown_once(void)
 		"\"backup\":{\"taken_ms\":1797465600000,\"seconds_ago\":777600,\"is_due\":true}");
 }
 
-static void spare_token_has_a_check_only_from_level_3(void)
+static void spare_token_shows_its_check(void)
 {
 	cluster_reset(3);
 	cluster.spare.passed_ms = 2 * DAY_MS;
@@ -151,9 +151,6 @@ static void spare_token_has_a_check_only_from_level_3(void)
 	               "cluster: safe-1 last passed its check on 1970-01-03; run");
 	check_contains(print_json(3),
 	               "\"enrolled_ms\":86400000,\"passed_ms\":172800000,\"is_check_due\":true}]");
-	a->status.level = 2;
-	check_contains(print_json(3), "\"spares\":[{\"name\":\"safe-1\",\"label\":\"spare\","
-	                              "\"serial\":\"11\",\"enrolled_ms\":86400000}]");
 }
 
 static void tokens_levels_and_missing_kinds_are_shown(void)
@@ -248,13 +245,13 @@ static void member_keeps_its_released_fields_in_their_order(void)
 		"\"role\":\"leader\",\"state\":\"serving\",\"duty\":\"active\","
 		"\"in_contact\":true,\"abstains\":false,\"suspended\":false,\"cluster\":"
 		"\"01000000000000000000000000000000\",\"another_cluster\":false,"
-		"\"version\":\"0.3.0\",\"level\":3,\"level_known\":3,\"era\":18446744073709551615,"
+		"\"version\":\"0.6.0\",\"level\":6,\"level_known\":6,\"era\":18446744073709551615,"
 		"\"leader\":\"a\",\"term\":0,\"applied\":0,\"committed\":0,"
 		"\"last\":0,\"snapshot\":0,\"objects\":1,\"started_ms_ago\":0,\"token_label\":"
 		"\"caf\\\\xe9\",\"token_serial\":\"\",\"certificate_seconds\":5,"
 		"\"digest\":\"\",\"peers\":[{\"name\":\"b\",\"voter\":true,\"connected\":false,"
 		"\"heard_ms_ago\":0,\"match_index\":0,\"duty\":\"active\","
-		"\"version\":\"0.3.0\"}],\"counters\":{},\"healthy\":true,\"trouble\":\"\","
+		"\"version\":\"0.6.0\"}],\"counters\":{},\"healthy\":true,\"trouble\":\"\","
 		"\"damage\":{\"unrepaired\":\"\",\"repairs\":0,\"repaired_seconds_ago\":null,"
 		"\"checked_seconds_ago\":null,\"failing_algorithms\":\"\",\"wrong_results\":0,"
 		"\"keys_unopened\":0}},"
@@ -282,8 +279,7 @@ TESTS("status render", SAY(row_shows_duty_contact_and_standing),
       SAY(unlisted_member_gets_no_invented_fields_while_all_are_down),
       SAY(problems_come_before_facts_and_notes), SAY(remedy_fits_what_last_ran_that_node),
       SAY(days_to_an_expiry_are_rounded_down), SAY(age_of_the_backup_is_shown_once),
-      SAY(spare_token_has_a_check_only_from_level_3),
-      SAY(tokens_levels_and_missing_kinds_are_shown),
+      SAY(spare_token_shows_its_check), SAY(tokens_levels_and_missing_kinds_are_shown),
       SAY(members_that_open_post_quantum_keys_are_counted), SAY(calls_left_to_others_are_shown),
       SAY(member_keeps_its_released_fields_in_their_order),
       SAY(trouble_names_the_token_before_the_lost_contact))

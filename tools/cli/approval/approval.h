@@ -26,24 +26,22 @@ struct key_standing {
 	/* The key is that of an approver that is not revoked. */
 	bool is_approver;
 
-	/* The id of a waiting act that a change of the key would cancel, or take a vote from. 0 if
-	 * there is none. */
+	/* The id of a waiting act that a change of the key would cancel, or 0 if there is none. An
+	 * approver's acts pass to its new key. */
 	uint32_t act_at_stake;
 };
 
 /*
  * Asks the cluster whether `key` is an approver's, and whether pending acts depend on it. An act
  * that each node carries out separately is ignored once all `member_count` members have done so. If
- * `member_count` is 0, no act is ignored. If the node's release has no approvers, the call
- * succeeds, and `out` is all zeros.
+ * `member_count` is 0, no act is ignored.
  */
 enum err approver_check_key(struct admin *admin, EVP_PKEY *key, size_t member_count,
                             struct key_standing *out, struct complaint *complaint);
 
 /*
  * Checks that `craton client renew` may renew the administrator's certificate with which `admin`
- * connects. Returns ERR_NOT_FOUND if it is not an approver's, and also until the cluster's
- * upgrade is finished.
+ * connects. Returns ERR_NOT_FOUND if it is not an approver's.
  */
 enum err approver_check_timer(struct admin *admin, struct complaint *complaint);
 

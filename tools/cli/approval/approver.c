@@ -1,5 +1,4 @@
 /* craton approver add | list | remove | renew. */
-#include "common/base/terminal/prompt.h"
 #include "common/messages/bytes.h"
 #include "tools/cli/approval/approval.h"
 #include "tools/cli/credentials/records.h"
@@ -11,39 +10,8 @@
 #include <inttypes.h>
 #include <openssl/x509.h>
 #include <string.h>
-#include <unistd.h>
 
 /* ---- the list */
-
-static void take_recorded_expiry(Craton__Approver *approver,
-                                 const Craton__CertificateListReply *list)
-{
-	struct key_forms forms = certificate_get_forms(approver->certificate);
-	for (size_t i = 0; i < list->n_entries && !approver->certificate->expires_ms; i++) {
-		const Craton__CertificateInfo *entry = list->entries[i];
-		struct key_forms recorded = certificate_get_forms(entry);
-		if (!entry->expires_ms || !key_forms_match(&forms, &recorded) ||
-		    strcmp(entry->identity, approver->certificate->identity) != 0)
-			continue;
-
-		approver->certificate->expires_ms = entry->expires_ms;
-		approver->is_expired = entry->expires_ms <= clock_wall_ms();
-		approver->is_untrusted = !records_is_trusted(list, entry);
-	}
-}
-
-/* A node of release 0.4.0 tells the approvers' expiry only in its list of certificates. */
-static void fetch_missing_expiry(struct admin *admin, const Craton__Approvals *approvals)
-{
-	Craton__Reply *reply = NULL;
-	if (approvals->has_routine_renewal || !approvals->n_approvers)
-		return;
-
-	enum err err = records_fetch(admin, &reply, NULL);
-	for (size_t i = 0; err == ERR_OK && i < approvals->n_approvers; i++)
-		take_recorded_expiry(approvals->approvers[i], reply->certificate_list);
-	reply_free(reply);
-}
 
 enum err approvals_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint)
 {
@@ -56,7 +24,6 @@ enum err approvals_fetch(struct admin *admin, Craton__Reply **out, struct compla
 			"the node's list of approvers is damaged; compare the versions of craton "
 			"and cratond");
 
-	fetch_missing_expiry(admin, (*out)->approvals);
 	return ERR_OK;
 }
 
@@ -247,14 +214,6 @@ ADMIN_COMMAND(approver_remove_run)(struct admin *admin, const struct options *op
 
 /* ---- the standing of a key */
 
-static bool has_voted(const Craton__Act *act, struct bytes key)
-{
-	for (size_t i = 0; i < act->n_votes; i++)
-		if (bytes_equal(bytes_of_field(act->votes[i]), key))
-			return true;
-	return false;
-}
-
 static struct key_standing find_standing(const Craton__Approvals *approvals, EVP_PKEY *key,
                                          size_t member_count)
 {
@@ -265,14 +224,14 @@ static struct key_standing find_standing(const Craton__Approvals *approvals, EVP
 
 	struct bytes hash = { forms.hashes[0], SHA256_SIZE };
 	standing.is_approver = approver_find(approvals, hash) != NULL;
-	if (standing.is_approver && approvals->has_routine_renewal)
+	if (standing.is_approver)
 		return standing;
 
 	for (size_t i = 0; i < approvals->n_acts; i++) {
 		const Craton__Act *act = approvals->acts[i];
 		bool is_finished = member_count && act->n_done_by >= member_count;
 		bool has_asked = bytes_equal(bytes_of_field(act->asker->key), hash);
-		if (!is_finished && (has_asked || (standing.is_approver && has_voted(act, hash))))
+		if (!is_finished && has_asked)
 			standing.act_at_stake = act->id;
 	}
 	return standing;
@@ -287,9 +246,7 @@ enum err approver_check_key(struct admin *admin, EVP_PKEY *key, size_t member_co
 	if (err == ERR_OK)
 		*out = find_standing(reply->approvals, key, member_count);
 	reply_free(reply);
-
-	/* An earlier release has no approvers. */
-	return admin->codes.is_unknown_request ? ERR_OK : err;
+	return err;
 }
 
 enum err approver_check_timer(struct admin *admin, struct complaint *complaint)
@@ -306,10 +263,6 @@ enum err approver_check_timer(struct admin *admin, struct complaint *complaint)
 		               "%s is an administrator's file, and its key is not an approver's; "
 		               "use `craton certificate renew`, or name a client's file with -c",
 		               admin->config.file);
-	else if (err == ERR_OK && !reply->approvals->has_routine_renewal)
-		err = complain(complaint, ERR_NOT_FOUND,
-		               "the cluster does not renew approvers yet: upgrade every node, then "
-		               "run `craton cluster upgrade`");
 
 	reply_free(reply);
 	return err;
@@ -338,41 +291,6 @@ enum err approver_hand_over(struct admin *admin, const pki_certificates *success
 	        present.identity, hex_format(next.forms.hashes[0], SHA256_SIZE).text,
 	        hex_format(present.forms.hashes[0], SHA256_SIZE).text, admin->config.key_file);
 	return ERR_OK;
-}
-
-/* A script gets only the warning, because it goes on to replace the files. */
-static enum err confirm_loss(uint32_t act, struct complaint *complaint)
-{
-	fprintf(stderr,
-	        "craton: warning: until `craton cluster upgrade` has finished the upgrade, a new "
-	        "key cancels your waiting acts and your votes, such as for act %" PRIu32 "\n",
-	        act);
-	if (!isatty(STDIN_FILENO))
-		return ERR_OK;
-	return prompt_yes("Move the vote now? (yes/no)", complaint);
-}
-
-/* A cluster that would cancel an act is told of a certificate for the same key by its record. */
-static enum err renew_approver(struct admin *admin, const pki_certificates *chain,
-                               struct complaint *complaint)
-{
-	struct tls_credentials own;
-	struct key_standing standing = { .is_approver = false };
-	enum err err;
-	if (tls_get_credentials(admin->tls, &own))
-		err = approver_check_key(admin, own.key, 0, &standing, complaint);
-	else
-		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-
-	bool keeps_key = err == ERR_OK && pki_chain_has_key(chain, own.key);
-	tls_release_credentials(&own);
-
-	bool would_cancel = standing.is_approver && standing.act_at_stake;
-	if (would_cancel && keeps_key)
-		return records_add(admin, chain, complaint);
-	if (would_cancel)
-		err = confirm_loss(standing.act_at_stake, complaint);
-	return err == ERR_OK ? approver_hand_over(admin, chain, complaint) : err;
 }
 
 /* Only its key shows that the certificate is the approver's own: the authority can issue this name
@@ -410,7 +328,7 @@ ADMIN_COMMAND(approver_renew_run)(struct admin *admin, const struct options *opt
 	if (err == ERR_OK)
 		err = check_successor(admin, options, chain, complaint);
 	if (err == ERR_OK)
-		err = renew_approver(admin, chain, complaint);
+		err = approver_hand_over(admin, chain, complaint);
 	if (err == ERR_OK)
 		records_put_json(json_result(), sk_X509_value(chain, 0));
 	if (err == ERR_OK)

@@ -15,8 +15,7 @@ static void note_result(struct admin *admin, const struct member_reply *result,
 	    id_equal(&connection->cluster, &admin->cluster) &&
 	    !claim_is_far_ahead(result->reply->index, admin->index))
 		admin->index = result->reply->index;
-	/* An earlier release counts nothing. */
-	if (!result->reply && !connection->codes.is_unknown_request)
+	if (!result->reply)
 		snprintf(flush->names + used, sizeof flush->names - used, "%s%s",
 		         flush->missing++ ? ", " : "", connection->member->name);
 	reply_free(result->reply);

@@ -74,28 +74,6 @@ static enum err fetch_from_another(struct backup_fetch *fetch, struct backup_con
 	return err;
 }
 
-/* A release up to 0.5.0 may have copied damage, so its backup does not replace a checked one. */
-static enum err check_replacement(const struct save *save, const struct backup_contents *contents,
-                                  struct complaint *complaint)
-{
-	if (contents->head->is_checked || !save->file.may_replace || !save->members.checking_count)
-		return ERR_OK;
-
-	struct backup_contents old;
-	struct progress silent = { .is_terminal = false };
-	bool is_checked = backup_contents_read(save->file.path, &silent, &old,
-	                                       &(struct complaint){ "" }) == ERR_OK &&
-	                  old.head->is_checked;
-	backup_contents_release(&old);
-	if (!is_checked)
-		return ERR_OK;
-
-	return complain(complaint, ERR_CONFIG,
-	                "%s is kept: only %s could write a new backup, and its release does not "
-	                "check for damage; choose another name, and see `craton status`",
-	                save->file.path, contents->head->node);
-}
-
 static enum err fetch(struct save *save, struct backup_fetch *fetch,
                       struct backup_contents *contents, struct complaint *complaint)
 {
@@ -114,8 +92,6 @@ static enum err fetch(struct save *save, struct backup_fetch *fetch,
 	if (err == ERR_OK && *fetch->setback.text)
 		fprintf(stderr, "craton: warning: an attempt has failed: %s\n",
 		        fetch->setback.text);
-	if (err == ERR_OK)
-		err = check_replacement(save, contents, complaint);
 	return err == ERR_OK ? backup_file_complete(&save->file, complaint) : err;
 }
 
@@ -193,13 +169,7 @@ static enum err save_backup(struct save *save, struct complaint *complaint)
 	if (save->is_saved) {
 		note_time(save, &state, &contents);
 		show(save, &contents);
-		if (contents.head->is_checked || !save->members.checking_count)
-			err = rotate(save, complaint);
-		else
-			fprintf(stderr,
-			        "craton: warning: the release of %s does not check for damage, so "
-			        "keep the earlier backups; none was removed\n",
-			        contents.head->node);
+		err = rotate(save, complaint);
 	} else {
 		give_up(save, &state, err);
 	}
@@ -333,7 +303,8 @@ COMMAND(backup_follow_run)(const struct options *options, struct complaint *comp
 
 	enum err err = backup_sandbox_check(options->operand, complaint);
 	if (err == ERR_OK)
-		err = backup_follow(choose_settings(options), options->operand, days, complaint);
+		err = backup_follow(choose_settings(options), options->operand, days,
+		                    DEADLINE_NEVER, complaint);
 
 	/* ERR_BUSY means that another follower does the work. */
 	if (err != ERR_BUSY && err != ERR_NOT_YET)

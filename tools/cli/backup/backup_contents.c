@@ -4,7 +4,6 @@
 #include "common/base/text/format.h"
 #include "common/base/text/shell_word.h"
 #include "common/cryptoki/key/resident_key.h"
-#include "common/wire/levels.h"
 #include "tools/cli/member/member.h"
 #include "tools/cli/print.h"
 #include <fcntl.h>
@@ -66,8 +65,7 @@ static enum err add_object(struct backup_contents *contents, const Craton__Backu
 		                object->slot);
 	slot->objects++;
 	contents->objects++;
-	if (contents->head->level >= RESIDENT_LEVEL)
-		contents->resident_keys += is_resident_key(object->object);
+	contents->resident_keys += is_resident_key(object->object);
 	return ERR_OK;
 }
 

@@ -1,5 +1,4 @@
 #include "tools/cli/backup/backup_fetch.h"
-#include "common/wire/levels.h"
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -13,13 +12,10 @@
 
 /* ------------------------------------------------------------------ which members */
 
-/* The members are asked in this order. Releases up to 0.5.0 copy their rows without checking them.
- */
+/* The members are asked in this order. */
 enum backup_rank {
 	RANK_FOLLOWER,
 	RANK_LEADER,
-	RANK_OLDER_FOLLOWER,
-	RANK_OLDER_LEADER,
 	RANK_NOT_SERVING,
 	RANK_UNREACHABLE, /* it may be back by then */
 	RANK_COUNT
@@ -34,8 +30,6 @@ static enum backup_rank rank_member(const struct member_status *status)
 		return RANK_NOT_SERVING;
 
 	bool leads = strcmp(body->role, "leader") == 0;
-	if (body->level_known < VERIFY_LEVEL)
-		return leads ? RANK_OLDER_LEADER : RANK_OLDER_FOLLOWER;
 	return leads ? RANK_LEADER : RANK_FOLLOWER;
 }
 
@@ -53,8 +47,6 @@ static void order(struct admin *admin, const struct member_status *statuses,
 			if (!statuses[i].is_excluded && !is_witness(&statuses[i]) &&
 			    rank_member(&statuses[i]) == wanted)
 				out->list[out->count++] = &admin->config.members[i];
-		if (wanted == RANK_LEADER)
-			out->checking_count = out->count;
 	}
 }
 
@@ -347,8 +339,6 @@ enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *
 	return admin_mutate_retrying(fetch->admin, request, NULL, complaint);
 }
 
-/* The report is sent as a BackupEnd request, because an older node would audit a request that it
- * does not know. */
 void backup_report_failure(struct admin *admin, bool is_follower, const struct backup_entry *kept,
                            const struct complaint *cause)
 {

@@ -11,16 +11,12 @@
 
 /*
  * The members to ask for a backup, in order of preference. Members that are in contact with a
- * majority come first. Among them, those that check their rows precede older releases, and
- * followers precede the leader.
+ * majority come first. Among them, followers precede the leader.
  */
 struct backup_members {
 	const struct client_member *list[MEMBERS_MAX];
 
 	size_t count;
-
-	/* The number of members that were serving, and check their rows, when the list was made. */
-	size_t checking_count;
 
 	/* The id of the cluster, or zero if no member has replied. */
 	struct id cluster;
@@ -105,15 +101,14 @@ void backup_report_failure(struct admin *admin, bool is_follower, const struct b
  */
 
 /*
- * Saves backups to `folder` until a signal ends the process, which is safe at any point. `conf` is
- * the settings file as for admin_conf_open, and `days` is the retention as for
+ * Saves backups to `folder` until the time `end`. A signal may end the process at any point.
+ * `conf` is the settings file as for admin_conf_open, and `days` is the retention as for
  * backup_plan_thinning.
  *
- * The function returns only if the settings or the folder are unusable at the start, or with
- * ERR_NOT_YET if the cluster still needs `craton cluster upgrade`. It prints any other error and
- * retries. While it has no current backup, it tells the cluster why.
+ * The function fails only if the settings or the folder are unusable at the start. It prints any
+ * other error and retries. While it has no current backup, it tells the cluster why.
  */
-enum err backup_follow(const char *conf, const char *folder, uint64_t days,
+enum err backup_follow(const char *conf, const char *folder, uint64_t days, deadline_ms end,
                        struct complaint *complaint);
 
 /*

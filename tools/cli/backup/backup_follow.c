@@ -2,7 +2,6 @@
 #include "tools/cli/backup/backup_fetch.h"
 #include "tools/cli/backup/backup_folder.h"
 #include "tools/cli/backup/backup_watch.h"
-#include "common/wire/levels.h"
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/param.h>
@@ -163,11 +162,7 @@ static enum err attempt_backup(struct follower *follower, struct complaint *comp
 	                                             ? clock_ms() - fetch.begun_ms
 	                                             : 0);
 
-	/* A stopgap comes from a release that does not check its rows, although a newer member is
-	 * serving. It must not displace a checked backup, unless the disk is full. */
-	bool is_stopgap = err == ERR_OK && follower->members.checking_count &&
-	                  !contents.head->is_checked;
-	bool may_thin = (err == ERR_OK && !is_stopgap) || err == ERR_TOO_BIG;
+	bool may_thin = err == ERR_OK || err == ERR_TOO_BIG;
 	if (err == ERR_OK)
 		err = backup_fetch_end(&fetch, contents.head, complaint);
 	if (may_thin && backup_folder_thin(follower->folder, &follower->members.cluster,
@@ -178,8 +173,6 @@ static enum err attempt_backup(struct follower *follower, struct complaint *comp
 		work_ms = now_ms - begun_ms < work_max_ms ? now_ms - begun_ms : work_max_ms;
 	follower->plan = backup_plan_next(err == ERR_OK ? contents.head : NULL, work_ms, now_ms);
 	follower->first = fetch.first + (err != ERR_OK);
-	if (err == ERR_OK && is_stopgap)
-		follower->first = 0;
 
 	note_attempt(follower, err, complaint);
 	backup_contents_release(&contents);
@@ -209,11 +202,6 @@ static enum err act_on_status(struct follower *follower, const Craton__Status *s
 		                "%s has no contact with a majority, so no backup would be current; "
 		                "see `craton status`",
 		                status->node);
-	if (status->level < BACKUP_MARK_LEVEL)
-		return complain(complaint, ERR_NOT_YET,
-		                "the cluster does not report its changes yet: upgrade every node, "
-		                "then run `craton cluster upgrade`. "
-		                "Until then, use `craton backup save`");
 
 	check_latest_backup(follower);
 	tell_cluster(follower);
@@ -228,7 +216,8 @@ static enum err act_on_status(struct follower *follower, const Craton__Status *s
 }
 
 /* The first member that accepts a connection reports the changes. */
-static enum err watch_cluster(struct follower *follower, struct complaint *complaint)
+static enum err watch_cluster(struct follower *follower, deadline_ms end,
+                              struct complaint *complaint)
 {
 	struct admin_connection connection = { .channel = NULL };
 	follower->admin.config.command_ms = PATIENCE_MS;
@@ -240,8 +229,10 @@ static enum err watch_cluster(struct follower *follower, struct complaint *compl
 	     i++)
 		err = admin_connect(&follower->admin, follower->members.list[i], &connection,
 		                    complaint);
-	for (deadline_ms end = deadline_in(SESSION_MS); err == ERR_OK && !deadline_passed(end);
-	     poll(NULL, 0, POLL_MS)) {
+
+	if (deadline_in(SESSION_MS) < end)
+		end = deadline_in(SESSION_MS);
+	for (; err == ERR_OK && !deadline_passed(end); poll(NULL, 0, POLL_MS)) {
 		Craton__Reply *reply = NULL;
 		err = admin_exchange(&connection, REQUEST_FOR(status, NULL), PATIENCE_MS, &reply,
 		                     complaint);
@@ -257,7 +248,7 @@ static enum err watch_cluster(struct follower *follower, struct complaint *compl
 	return err;
 }
 
-enum err backup_follow(const char *conf, const char *folder, uint64_t days,
+enum err backup_follow(const char *conf, const char *folder, uint64_t days, deadline_ms end,
                        struct complaint *complaint)
 {
 	struct follower follower = { .folder = folder,
@@ -268,15 +259,16 @@ enum err backup_follow(const char *conf, const char *folder, uint64_t days,
 	enum err err = backup_folder_lock(folder, &lock, complaint);
 	if (err != ERR_OK)
 		return err;
-	for (bool is_first = true;; is_first = false) {
+	bool has_started = false;
+	while (!deadline_passed(end)) {
 		err = admin_conf_open(conf, IDENTITY_BACKUP, &follower.admin, complaint);
-		if (err != ERR_OK && is_first)
+		if (err != ERR_OK && !has_started)
 			break;
-		bool is_gate_closed = err == ERR_OK &&
-		                      (err = watch_cluster(&follower, complaint)) == ERR_NOT_YET;
+
+		has_started = true;
+		if (err == ERR_OK)
+			err = watch_cluster(&follower, end, complaint);
 		admin_close(&follower.admin);
-		if (is_gate_closed)
-			break;
 		if (err == ERR_OK)
 			continue;
 		report_error(&follower, complaint);
@@ -287,5 +279,5 @@ enum err backup_follow(const char *conf, const char *folder, uint64_t days,
 	if (follower.held_fd >= 0)
 		close(follower.held_fd);
 	close(lock);
-	return err;
+	return has_started ? ERR_OK : err;
 }

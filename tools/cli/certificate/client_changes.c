@@ -5,7 +5,6 @@
 #include "tools/cli/certificate/issue.h"
 #include "tools/cli/credentials/records.h"
 #include "tools/cli/credentials/shared_keys.h"
-#include "common/wire/levels.h"
 #include "common/wire/transport/identity.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -129,27 +128,25 @@ static enum err choose_slots(const struct issuance *issuance, const Craton__Slot
 
 /* Runs before anything is written or changed, because rights that do not hold must not pass for a
  * protection. */
-static enum err check_rights(struct admin *admin, const struct slot_choice *choice,
-                             const Craton__SlotListReply *slots, const char *identity,
-                             struct complaint *complaint)
+static enum err check_rights(const struct slot_choice *choice, const Craton__SlotListReply *slots,
+                             const char *identity, struct complaint *complaint)
 {
 	if (choice->rights != RIGHTS_NONE && !choice->count)
 		return complain(complaint, ERR_CONFIG,
 		                "--rights holds for the slots of --slot, which is missing");
 	if (choice->rights == RIGHTS_NONE || choice->rights == RIGHTS_ALL)
 		return ERR_OK;
-	enum err err = slots_require_level(admin, RIGHTS_LEVEL, "rights of clients", complaint);
-	for (size_t i = 0; err == ERR_OK && i < choice->count; i++)
+	for (size_t i = 0; i < choice->count; i++)
 		if (!choice->granted[i]->n_allowed)
-			err = complain(complaint, ERR_REFUSED,
-			               "slot %s is open to every client, with all rights. First "
-			               "name all its clients, which shuts out the others: "
-			               "`craton slot access %s --allow "
-			               "%s=%s[,OTHERS]`. Then repeat this command",
-			               choice->granted[i]->label,
-			               quote_slot(slots, choice->granted[i]).text, identity,
-			               rights_name(choice->rights));
-	return err;
+			return complain(complaint, ERR_REFUSED,
+			                "slot %s is open to every client, with all rights. First "
+			                "name all its clients, which shuts out the others: "
+			                "`craton slot access %s --allow "
+			                "%s=%s[,OTHERS]`. Then repeat this command",
+			                choice->granted[i]->label,
+			                quote_slot(slots, choice->granted[i]).text, identity,
+			                rights_name(choice->rights));
+	return ERR_OK;
 }
 
 static bool has_rights(const Craton__SlotInfo *slot, const char *identity, enum rights rights)
@@ -275,7 +272,7 @@ static enum err add_client(struct issuance *issuance, const Craton__SlotListRepl
 		                rights);
 	enum err err = choose_slots(issuance, slots, identity, &choice, complaint);
 	if (err == ERR_OK)
-		err = check_rights(&issuance->admin, &choice, slots, identity, complaint);
+		err = check_rights(&choice, slots, identity, complaint);
 	if (err == ERR_OK)
 		err = issue_find_existing(issuance, complaint);
 	if (err == ERR_OK && issuance->is_kept)
@@ -294,13 +291,11 @@ static enum err add_client(struct issuance *issuance, const Craton__SlotListRepl
 	json_put_text(json_result(), "name", issuance->identity.name);
 	json_put_bool(json_result(), "changed", true);
 	issue_print_advice(issuance);
-	json_put_bool(json_result(), "recorded",
-	              issuance->records->certificate_list->keeps_entries);
+	json_put_bool(json_result(), "recorded", true);
 	json_put(json_result(), "slot",
 	         choice.configured ? json_integer(choice.configured->slot) : json_null());
 	if (issuance->output.form != OUTPUT_CERTIFICATE)
 		print_slots(&choice, slots, identity);
-	issue_warn_if_unrecorded(issuance);
 	return ERR_OK;
 }
 
@@ -389,8 +384,6 @@ ADMIN_COMMAND(client_remove_run)(struct admin *admin, const struct options *opti
 	Craton__CertificateInfo target = CRATON__CERTIFICATE_INFO__INIT;
 	target.identity = text;
 	enum err err = client_facts_fetch(admin, &facts, complaint);
-	if (err == ERR_OK)
-		err = records_require(facts.records->certificate_list, complaint);
 	if (err == ERR_OK && !options->force)
 		err = check_known(&facts, identity.name, complaint);
 	if (err == ERR_OK) {

@@ -127,16 +127,10 @@ static void merge_record(struct rows *rows, const Craton__CertificateInfo *recor
 	}
 }
 
-/* Only the member that a library asks for the list of members can tell 0.2.0 from 0.1.0. */
-static bool is_better_library(const Craton__ClientInfo *info, const Craton__ClientInfo *known)
+/* Only a library's connection gives the entry a program. */
+static bool is_later_library(const Craton__ClientInfo *info, const Craton__ClientInfo *known)
 {
-	if (info->library == CRATON__LIBRARY__LIBRARY_NONE || !known)
-		return info->library != CRATON__LIBRARY__LIBRARY_NONE;
-	if (info->library != known->library &&
-	    info->library != CRATON__LIBRARY__LIBRARY_VERSIONED &&
-	    known->library != CRATON__LIBRARY__LIBRARY_VERSIONED)
-		return info->library == CRATON__LIBRARY__LIBRARY_0_2_0;
-	return info->last_ms > known->last_ms;
+	return *info->program && (!known || info->last_ms > known->last_ms);
 }
 
 static void merge_connection(struct rows *rows, const Craton__ClientInfo *info, size_t table)
@@ -145,7 +139,7 @@ static void merge_connection(struct rows *rows, const Craton__ClientInfo *info, 
 	if (!row)
 		return;
 	row->connections += info->connections;
-	if (is_better_library(info, row->library))
+	if (is_later_library(info, row->library))
 		row->library = info;
 	if (!row->last || info->last_ms > row->last->last_ms) {
 		row->last = info;

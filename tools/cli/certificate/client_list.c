@@ -24,10 +24,7 @@ static const char *name_library(const struct client_row *row)
 {
 	if (!row->library)
 		return NULL;
-	if (row->library->library == CRATON__LIBRARY__LIBRARY_UNVERSIONED)
-		return "0.2.0 or older";
-	return row->library->library == CRATON__LIBRARY__LIBRARY_0_2_0 ? "0.2.0"
-	                                                               : row->library->version;
+	return view_name_version(row->library->version);
 }
 
 static enum rights get_rights(const struct client_row *row, const Craton__SlotInfo *slot)

@@ -396,22 +396,6 @@ enum err issue_write(struct issuance *issuance, struct complaint *complaint)
 	return err;
 }
 
-void issue_warn_if_unrecorded(const struct issuance *issuance)
-{
-	struct complaint cause;
-	if (records_require(issuance->records->certificate_list, &cause) == ERR_OK)
-		return;
-	fflush(stdout);
-	fprintf(stderr,
-	        "craton: the certificate is not recorded, because %s, and `craton certificate "
-	        "record FILE`\n",
-	        cause.text);
-	if (issuance->identity.kind == IDENTITY_BACKUP ||
-	    issuance->identity.kind == IDENTITY_AUDITOR)
-		fprintf(stderr, "craton: nodes of release 0.2.0 and earlier refuse a backup's or "
-		                "an auditor's certificate\n");
-}
-
 void issue_finish(struct issuance *issuance)
 {
 	reply_free(issuance->members);
@@ -474,11 +458,8 @@ static enum err issue_with_or_without_cluster(struct issuance *issuance,
 		return complain(complaint, cluster_err, "%s", cause.text);
 	if (err == ERR_OK)
 		err = issue_write(issuance, complaint);
-	json_put_bool(json_result(), "recorded",
-	              cluster_err == ERR_OK && issuance->records->certificate_list->keeps_entries);
-	if (err == ERR_OK && cluster_err == ERR_OK)
-		issue_warn_if_unrecorded(issuance);
-	else if (err == ERR_OK)
+	json_put_bool(json_result(), "recorded", cluster_err == ERR_OK);
+	if (err == ERR_OK && cluster_err != ERR_OK)
 		fprintf(stderr,
 		        "craton: the certificate is not recorded in the cluster: %s\n"
 		        "craton: when a majority runs, run `craton certificate record FILE`. Under "

@@ -127,12 +127,6 @@ enum err issue_record(struct issuance *issuance, struct complaint *complaint);
 /* Writes the output files, and removes the hidden key file that issue_record may have saved. */
 enum err issue_write(struct issuance *issuance, struct complaint *complaint);
 
-/*
- * Warns on stderr if the cluster does not record certificates yet, because it is not upgraded. Call
- * it only after issue_connect has succeeded.
- */
-void issue_warn_if_unrecorded(const struct issuance *issuance);
-
 void issue_finish(struct issuance *issuance);
 
 /* issue_settings.c */

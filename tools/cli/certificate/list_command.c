@@ -75,9 +75,6 @@ static void print_table(const struct certificate_inventory *inventory)
 		                                    : "all keys that were not recorded later");
 	}
 	table_print(&table, stdout);
-	if (!inventory->list->keeps_entries)
-		printf("Certificates are recorded and can be revoked once every node is upgraded "
-		       "and `craton cluster upgrade` has run.\n");
 }
 
 /* ---- JSON */
@@ -127,7 +124,7 @@ static void print_json(const struct certificate_inventory *inventory)
 	for (size_t i = 0; i < inventory->count; i++)
 		add_row(certificates, identities, &inventory->rows[i],
 		        name_renewal(inventory, &inventory->rows[i]));
-	json_put_bool(document, "can_revoke", inventory->list->keeps_entries);
+	json_put_bool(document, "can_revoke", true);
 	json_print(document);
 }
 

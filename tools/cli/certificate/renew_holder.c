@@ -164,7 +164,6 @@ static bool read_answer(struct holder_renewal *holder, const Craton__RenewalAnsw
 
 static enum err take_step(struct holder_renewal *holder, const Craton__Renewal *renewal)
 {
-	/* A node of release 0.4.0 also hands out the answer to a contested request. */
 	if (renewal && renewal->is_contested)
 		return complain(holder->complaint, ERR_REFUSED, RENEWAL_CONTESTED_FORMAT,
 		                holder->name);

@@ -163,8 +163,7 @@ static enum err check_renewals(const struct trust_member *source,
 	return ERR_OK;
 }
 
-/* Returns the number of requests that have failed. A node of release 0.4.0 also passes on the
- * contested ones. */
+/* Returns the number of requests that have failed. */
 static size_t answer_requests(struct renew_job *job, const struct trust_member *source,
                               const Craton__CertificateListReply *list)
 {

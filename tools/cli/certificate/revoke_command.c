@@ -33,8 +33,6 @@ static enum err run_task(struct admin *admin, const struct options *options, cer
 	if (err == ERR_OK)
 		err = inventory_fetch(admin, &task.inventory, complaint);
 	if (err == ERR_OK)
-		err = records_require(task.inventory.list, complaint);
-	if (err == ERR_OK)
 		err = work(&task, complaint);
 	inventory_release(&task.inventory);
 	reply_free(task.members);

@@ -63,7 +63,6 @@ static enum err fetch_state(struct admin_connection *connection, int64_t patienc
 {
 	enum err err = admin_exchange(connection, REQUEST_FOR(tls_show, NULL), patience_ms,
 	                              &member->state, &member->complaint);
-	member->is_outdated = err != ERR_OK && connection->codes.is_unknown_request;
 	if (err == ERR_OK)
 		err = parse_text(member->state->tls_state->chain, member->name, &member->chain,
 		                 &member->complaint);
@@ -196,7 +195,7 @@ bool trust_view_has_other(const struct trust_view *view, const struct trust_memb
 {
 	for (const struct trust_member *other = view->members; other < view->members + view->count;
 	     other++)
-		if (other != node && (other->records || other->is_outdated))
+		if (other != node && other->records)
 			return true;
 	return view->count == 1;
 }

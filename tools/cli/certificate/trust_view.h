@@ -20,9 +20,6 @@ struct trust_member {
 	/* The reason why `state` is NULL. */
 	struct complaint complaint;
 
-	/* True if the member runs a release that cannot report its TLS state. */
-	bool is_outdated;
-
 	/*
 	 * The member's certificate chain and the authorities that it trusts, parsed from `state`.
 	 */
@@ -83,8 +80,8 @@ bool trust_view_is_revoked(const struct trust_view *view, const char *identity,
                            const struct key_forms *key);
 
 /*
- * Returns true if a member other than `node` has sent its list of revocations or is too old to have
- * one, or if `node` is the only member.
+ * Returns true if a member other than `node` has sent its list of revocations, or if `node` is the
+ * only member.
  */
 bool trust_view_has_other(const struct trust_view *view, const struct trust_member *node);
 

@@ -32,7 +32,6 @@ bool checkup_require_upkeep(struct checkup *checkup)
 	bool is_complete = true;
 	for (size_t i = 0; i < checkup->view->count; i++) {
 		const struct view_member *member = &checkup->view->members[i];
-		const Craton__Status *status = member->answer.status;
 		if (checkup->facts->upkeep[i] || !checkup_is_member(member))
 			continue;
 
@@ -41,14 +40,8 @@ bool checkup_require_upkeep(struct checkup *checkup)
 			continue;
 
 		is_complete = false;
-		if (status && status->level_known < ROUTINE_RENEWAL_LEVEL)
-			checkup_add_line(checkup, CHECKUP_UNKNOWN, ADVICE_UPGRADE,
-			                 "node %s runs %s, which does not report this",
-			                 member->answer.name, member->version);
-		else
-			checkup_add_line(checkup, CHECKUP_UNKNOWN,
-			                 "`craton status` says how to reach it",
-			                 "node %s could not be asked", member->answer.name);
+		checkup_add_line(checkup, CHECKUP_UNKNOWN, "`craton status` says how to reach it",
+		                 "node %s could not be asked", member->answer.name);
 	}
 	return is_complete;
 }
@@ -83,10 +76,8 @@ static const struct finding_place finding_places[] = {
 	{ "approvals_ending", "approvers", CHECKUP_ERROR },
 	{ "token_exposes_keys", "protection", CHECKUP_ERROR },
 	{ "second_domain", "protection", CHECKUP_ERROR },
-	{ "token_untested", "protection", CHECKUP_UNKNOWN },
 	{ "token_reveals_keys", "protection", CHECKUP_WARNING },
 	{ "reveal_test_failed", "protection", CHECKUP_WARNING },
-	{ "reveal_test_missing", "protection", CHECKUP_WARNING },
 	{ "few_voters", "redundancy", CHECKUP_ERROR },
 	{ "no_redundancy", "redundancy", CHECKUP_ERROR },
 	{ "link_down", "redundancy", CHECKUP_ERROR },
@@ -109,7 +100,7 @@ static const struct finding_place finding_places[] = {
 	{ "state_unchecked", CHECK_HEALTH, CHECKUP_WARNING },
 	{ "results_discarded", CHECK_HEALTH, CHECKUP_WARNING },
 	{ "keys_do_not_open", CHECK_HEALTH, CHECKUP_WARNING },
-	{ "old_tickets", CHECK_HEALTH, CHECKUP_WARNING },
+	{ "library_outdated", CHECK_HEALTH, CHECKUP_WARNING },
 	{ "member_outdated", CHECK_HEALTH, CHECKUP_WARNING },
 	{ "upgrade_ready", CHECK_HEALTH, CHECKUP_WARNING },
 };
@@ -156,28 +147,25 @@ static void check_health(struct checkup *checkup)
 struct check_row {
 	const char *name;
 	checkup_check *run;
-
-	/* The lowest level of the cluster's formats at which the facts exist. */
-	uint32_t level;
 };
 
 static const struct check_row check_rows[] = {
-	{ CHECK_HEALTH, check_health, 0 },
-	{ "redundancy", checkup_check_redundancy, VITALS_LEVEL },
-	{ "backup", checkup_check_backup, BACKUP_LEVEL },
-	{ "follower", checkup_check_follower, BACKUP_MARK_LEVEL },
-	{ "spare", checkup_check_spare, SPARE_PASSED_LEVEL },
-	{ "verify", checkup_check_verify, 0 },
-	{ "grace", checkup_check_grace, DESTROYED_LEVEL },
-	{ "authority_timer", checkup_check_authority_timer, RENEWALS_LEVEL },
-	{ "client_timers", checkup_check_client_timers, RENEWALS_LEVEL },
-	{ "authority_key", checkup_check_authority_key, 0 },
-	{ "slots", checkup_check_slots, 0 },
-	{ "limits", checkup_check_limits, 0 },
-	{ "approvers", checkup_check_approvers, APPROVALS_LEVEL },
-	{ "protection", checkup_check_protection, PROOF_LEVEL },
-	{ "hardware", checkup_check_hardware, 0 },
-	{ "derivation", checkup_check_derivation, 0 },
+	{ CHECK_HEALTH, check_health },
+	{ "redundancy", checkup_check_redundancy },
+	{ "backup", checkup_check_backup },
+	{ "follower", checkup_check_follower },
+	{ "spare", checkup_check_spare },
+	{ "verify", checkup_check_verify },
+	{ "grace", checkup_check_grace },
+	{ "authority_timer", checkup_check_authority_timer },
+	{ "client_timers", checkup_check_client_timers },
+	{ "authority_key", checkup_check_authority_key },
+	{ "slots", checkup_check_slots },
+	{ "limits", checkup_check_limits },
+	{ "approvers", checkup_check_approvers },
+	{ "protection", checkup_check_protection },
+	{ "hardware", checkup_check_hardware },
+	{ "derivation", checkup_check_derivation },
 };
 
 static void run_check(struct checkup *checkup, const struct check_row *row)
@@ -194,9 +182,6 @@ static void run_check(struct checkup *checkup, const struct check_row *row)
 		checkup_add_line(checkup, CHECKUP_UNKNOWN,
 		                 "bring back the nodes that `craton status` names",
 		                 "no member with a majority has answered");
-	else if (view->facts->level < row->level)
-		checkup_add_line(checkup, CHECKUP_UNKNOWN, ADVICE_UPGRADE,
-		                 "the cluster still uses formats that do not record this");
 	else
 		row->run(checkup);
 }

@@ -32,7 +32,7 @@ struct checkup_facts {
 	const struct cluster_view *view;
 
 	/* The reply of each member of the view, in the same order. An item is NULL if the member
-	 * did not reply, or runs an older release. */
+	 * did not reply. */
 	const Craton__Upkeep *const *upkeep;
 
 	/* The current list of slots, or NULL. */

@@ -7,8 +7,6 @@
 #define HOUR_MS INT64_C(3600000)
 #define DAY_MS (24 * HOUR_MS)
 
-#define ADVICE_UPGRADE "upgrade all nodes, then run `craton cluster upgrade`"
-
 struct checkup {
 	const struct checkup_facts *facts;
 	const struct cluster_view *view;

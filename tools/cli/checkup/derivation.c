@@ -3,36 +3,14 @@
 #include "tools/cli/checkup/checkup_private.h"
 #include <inttypes.h>
 
-static void check_releases(struct checkup *checkup)
-{
-	for (size_t i = 0; i < checkup->view->count; i++) {
-		const struct view_member *member = &checkup->view->members[i];
-		const Craton__Status *status = member->answer.status;
-		if (!checkup_is_member(member) || member->is_witness)
-			continue;
-
-		if (!status)
-			checkup_add_line(checkup, CHECKUP_WARNING, ADVICE_UPGRADE,
-			                 "node %s could not be asked whether its release keeps "
-			                 "applications from reading closed keys",
-			                 member->answer.name);
-		else if (status->level_known < COPYING_LEVEL)
-			checkup_add_line(checkup, CHECKUP_WARNING, ADVICE_UPGRADE,
-			                 "node %s runs an older release, which lets applications "
-			                 "read closed keys if a token has a copying mechanism",
-			                 member->answer.name);
-	}
-}
-
 static void report_slot(struct checkup *checkup, const Craton__SlotInfo *slot)
 {
-	bool needs_upgrade = checkup->view->facts->level < COPYING_LEVEL;
 	char remedy[400];
 	snprintf(remedy, sizeof remedy,
-	         "%srun `craton slot set %u --copying-mechanisms refuse`, unless its applications "
+	         "run `craton slot set %u --copying-mechanisms refuse`, unless its applications "
 	         "concatenate, XOR or extract keys. To find out whether a key has been read, see "
 	         "\"Keys that applications could read\" in upgrade.md",
-	         needs_upgrade ? "after `craton cluster upgrade`, " : "", slot->slot);
+	         slot->slot);
 
 	checkup_add_line(checkup, CHECKUP_WARNING, remedy,
 	                 "slot %u (%s) has %" PRIu64 " closed key%s with CKA_DERIVE, which its "
@@ -49,13 +27,10 @@ void checkup_check_derivation(struct checkup *checkup)
 		return;
 	}
 
-	if (checkup->view->facts->level < COPYING_LEVEL)
-		check_releases(checkup);
 	if (!slots || slots->copying != CRATON__COPYING_OFFER__COPYING_OFFERED) {
-		checkup_add_line(
-			checkup, CHECKUP_WARNING,
-			"run `craton checkup` again when all nodes serve with this release",
-			"the closed keys that applications can read were not counted");
+		checkup_add_line(checkup, CHECKUP_WARNING,
+		                 "run `craton checkup` again when all nodes serve",
+		                 "the closed keys that applications can read were not counted");
 		return;
 	}
 

@@ -71,9 +71,9 @@ static void check_own_token(struct checkup *checkup, const struct view_member *m
 		                 "the token of node %s does not call itself hardware, so the keys "
 		                 "may be software keys",
 		                 name);
-	else if (!token || checkup->view->facts->level_known < LAYOUT_LEVEL)
+	else if (!token)
 		checkup_add_line(checkup, CHECKUP_WARNING,
-		                 "repeat `craton checkup` when all nodes serve with this release",
+		                 "repeat `craton checkup` when all nodes serve",
 		                 "it is not known whether the token of node %s is hardware", name);
 }
 

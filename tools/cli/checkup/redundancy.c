@@ -77,13 +77,12 @@ static void check_shared_kinds(struct checkup *checkup, const struct sharing *sh
 static void check_sharing_is_known(struct checkup *checkup, const struct sharing *sharing)
 {
 	if (sharing->unknown)
-		checkup_add_line(
-			checkup, CHECKUP_WARNING,
-			"bring back each of those nodes and its second token, or upgrade it if it "
-			"runs an older release; then repeat `craton checkup`",
-			"it is not known which hosts or second tokens fail together, "
-			"because they are not reported by %s",
-			sharing_name_members(checkup->view, sharing->unknown).text);
+		checkup_add_line(checkup, CHECKUP_WARNING,
+		                 "bring back each of those nodes and its second token; "
+		                 "then repeat `craton checkup`",
+		                 "it is not known which hosts or second tokens fail together, "
+		                 "because they are not reported by %s",
+		                 sharing_name_members(checkup->view, sharing->unknown).text);
 }
 
 /* Returns true if this check must report that at most one token works. The findings report a last

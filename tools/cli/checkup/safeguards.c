@@ -137,12 +137,6 @@ void checkup_check_verify(struct checkup *checkup)
 {
 	const Craton__Status *status = checkup->view->facts;
 	int64_t passed_ms = status->verify_passed_ms, wall_ms = checkup->view->wall_ms;
-	if (status->level < VERIFY_LEVEL) {
-		checkup_add_line(
-			checkup, CHECKUP_WARNING, ADVICE_UPGRADE,
-			"the cluster does not record the results of `craton cluster verify` yet");
-		return;
-	}
 
 	if (status->verify_failed_ms)
 		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_VERIFY ", and follow its advice",
@@ -239,10 +233,7 @@ static void check_slot_limits(struct checkup *checkup, const Craton__SlotInfo *s
 void checkup_check_limits(struct checkup *checkup)
 {
 	const Craton__SlotListReply *slots = checkup->facts->slots;
-	if (checkup->view->facts->level < QUOTA_LEVEL)
-		checkup_add_line(checkup, CHECKUP_WARNING, ADVICE_UPGRADE,
-		                 "the cluster still uses formats without limits for slots");
-	else if (!slots)
+	if (!slots)
 		checkup_add_line(checkup, CHECKUP_WARNING, "`craton slot list` says why",
 		                 "the limits of the slots could not be read");
 	else
@@ -268,10 +259,6 @@ static void check_votes(struct checkup *checkup, const Craton__Approvals *approv
 			checkup, CHECKUP_ERROR, "add a further one with " ADVICE_APPROVER,
 			"all %zu usable approvers must vote, so one lost key blocks every act",
 			usable);
-	else if (checkup->view->facts->level_known < ROUTINE_RENEWAL_LEVEL)
-		checkup_add_line(
-			checkup, CHECKUP_UNKNOWN, ADVICE_UPGRADE,
-			"the leader's release does not tell whether an approver has expired");
 
 	for (size_t i = 0; i < approvals->n_approvers; i++) {
 		const Craton__Approver *approver = approvals->approvers[i];

@@ -23,8 +23,7 @@
 	"start craton-certificate-renew@root`"
 #define ADVICE_CLIENT_TIMER \
 	"on its host, run as root `systemctl enable --now craton-client-renew.timer && " \
-	"systemctl start craton-client-renew` (craton-client-renew@USER for a user's own files), " \
-	"with release 0.5.0 or later"
+	"systemctl start craton-client-renew` (craton-client-renew@USER for a user's own files)"
 
 /* A short-lived certificate needs a run between the days on which it is due and overdue. */
 static bool is_recent(const struct checkup *checkup, int64_t run_ms, int64_t lifetime_s)

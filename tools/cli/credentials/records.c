@@ -22,7 +22,7 @@ enum err records_add(struct admin *admin, const pki_certificates *chain,
 	enum err err = admin_mutate_retrying(admin, REQUEST_FOR(certificate_record, &entry), NULL,
 	                                     complaint);
 	OPENSSL_free(key_info);
-	return admin->codes.is_unknown_request ? ERR_OK : err;
+	return err;
 }
 
 void records_put_json(json_t *object, const X509 *certificate)
@@ -38,21 +38,9 @@ void records_put_json(json_t *object, const X509 *certificate)
 	json_put_signed(object, "expires_ms", summary.expires_ms);
 }
 
-static enum err make_empty_list(Craton__Reply **out, struct complaint *complaint)
-{
-	Craton__Reply reply = CRATON__REPLY__INIT;
-	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	reply.body_case = CRATON__REPLY__BODY_CERTIFICATE_LIST;
-	reply.certificate_list = &list;
-	*out = wire_copy(&reply.base);
-	return *out ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
-}
-
 enum err records_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint)
 {
-	enum err err = admin_read_retrying(admin, REQUEST_FOR(certificate_list, NULL), out,
-	                                   complaint);
-	return admin->codes.is_unknown_request ? make_empty_list(out, complaint) : err;
+	return admin_read_retrying(admin, REQUEST_FOR(certificate_list, NULL), out, complaint);
 }
 
 /* An entry from before level 4 names no issuers, but no authority has issued it that is younger
@@ -71,15 +59,6 @@ bool records_is_trusted(const Craton__CertificateListReply *list,
 			return true;
 	}
 	return !list->n_authorities;
-}
-
-enum err records_require(const Craton__CertificateListReply *list, struct complaint *complaint)
-{
-	if (list->keeps_entries)
-		return ERR_OK;
-	return complain(complaint, ERR_REFUSED,
-	                "the cluster keeps no list of certificates yet: upgrade every node, then "
-	                "run `craton cluster upgrade`");
 }
 
 enum err records_revoke(struct admin *admin, const Craton__CertificateInfo *target,

@@ -10,16 +10,13 @@
 /*
  * Records the first certificate of `chain` in the cluster. Call this before the certificate is
  * used, because the nodes accept only recorded certificates for an identity that was once revoked.
- * Does nothing until the cluster's upgrade is finished. Returns ERR_REFUSED if the key is revoked
- * or the list is full.
+ * Returns ERR_REFUSED if the key is revoked or the list is full.
  */
 enum err records_add(struct admin *admin, const pki_certificates *chain,
                      struct complaint *complaint);
 
 /*
- * Fetches the list into (*out)->certificate_list. The caller frees the reply with reply_free. The
- * list has no entries until the cluster's upgrade is finished. All its fields are empty if the
- * member runs release 0.2.0 or earlier.
+ * Fetches the list into (*out)->certificate_list. The caller frees the reply with reply_free.
  */
 enum err records_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint);
 
@@ -29,12 +26,6 @@ enum err records_fetch(struct admin *admin, Craton__Reply **out, struct complain
  */
 bool records_is_trusted(const Craton__CertificateListReply *list,
                         const Craton__CertificateInfo *entry);
-
-/*
- * Returns ERR_REFUSED if the cluster does not record certificates yet. The complaint then tells the
- * user to finish the upgrade.
- */
-enum err records_require(const Craton__CertificateListReply *list, struct complaint *complaint);
 
 /*
  * Adds the certificate's identity, serial, key_hash and expires_ms to the JSON `object`, in the
@@ -47,8 +38,7 @@ void records_put_json(json_t *object, const X509 *certificate);
  * identity, recorded or not. After success, no member that is in contact with a majority accepts
  * these certificates.
  *
- * Returns ERR_REFUSED if the cluster's upgrade is not finished, if the list is full, or if the
- * cluster would lose its majority.
+ * Returns ERR_REFUSED if the list is full, or if the cluster would lose its majority.
  */
 enum err records_revoke(struct admin *admin, const Craton__CertificateInfo *target,
                         struct complaint *complaint);

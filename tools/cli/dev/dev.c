@@ -4,21 +4,17 @@
 #include "common/base/path.h"
 #include "common/base/pin/pin_input.h"
 #include "common/base/text/shell_word.h"
-#include "common/wire/levels.h"
 #include "tools/cli/dev/dev_resident.h"
 #include "tools/cli/dev/dev_run.h"
 #include "tools/cli/dev/dev_tpm.h"
 #include "tools/cli/slot/slots.h"
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#define LOOK_EVERY_MS 20
 
 /* A cluster that is there, and a command's hold on it: two must not make, start, stop or
  * destroy it at once. */
@@ -67,20 +63,6 @@ static enum err held_close(struct locked_dev *held, enum err err)
 	return err;
 }
 
-/* A node with a second token creates no slot until the new cluster has opened its version gate. */
-static enum err await_gate(const struct dev *dev, struct admin *admin, struct complaint *complaint)
-{
-	deadline_ms deadline = deadline_in(dev_patience_ms(dev));
-
-	for (;;) {
-		enum err err = slots_require_level(admin, RESIDENT_LEVEL, "resident keys",
-		                                   complaint);
-		if (err != ERR_REFUSED || deadline_passed(deadline))
-			return err;
-		poll(NULL, 0, LOOK_EVERY_MS);
-	}
-}
-
 static enum err make_slot(const struct dev *dev, struct complaint *complaint)
 {
 	struct secret *so_pin = NULL, *pin = NULL;
@@ -94,8 +76,6 @@ static enum err make_slot(const struct dev *dev, struct complaint *complaint)
 	if (err == ERR_OK)
 		err = pin_input_read(&(struct pin_input){ .file = dev_path(dev, NULL, "slot.pin") },
 		                     &pin, complaint);
-	if (err == ERR_OK && dev->resident != DEV_RESIDENT_NONE)
-		err = await_gate(dev, &admin, complaint);
 	if (err == ERR_OK)
 		err = slot_create(
 			&admin,

@@ -49,11 +49,8 @@ static void describe_serving(const struct member_exam *exam, struct doctor_findi
 		snprintf(round_trip, sizeof round_trip, ", round trip %.2f ms",
 		         (double)exam->round_trip_us / 1000);
 	finding_set(finding, FINDING_OK, "%s%s, %s, version %s%s", exam->member.address_text,
-	            exam->is_learned ? " (learned from the cluster)" : "",
-	            duty                                  ? duty
-	            : exam->health || exam->round_trip_us ? "serving"
-	                                                  : "reachable",
-	            exam_version(exam), round_trip);
+	            exam->is_learned ? " (learned from the cluster)" : "", duty ? duty : "serving",
+	            exam->health->version, round_trip);
 }
 
 /* Only administrators learn of a witness, and their file may name it. */
@@ -64,7 +61,7 @@ static void describe_witness(const struct doctor *doctor, const struct member_ex
 	                    (doctor->tls && tls_identity(doctor->tls)->kind == IDENTITY_ADMIN);
 	finding_set(finding, is_for_admin ? FINDING_OK : FINDING_WARNING,
 	            "%s, a witness: it has no token and serves no applications, version %s",
-	            exam->member.address_text, exam_version(exam));
+	            exam->member.address_text, exam->health->version);
 	if (!is_for_admin)
 		finding_advise(finding,
 		               "Applications need only the members with a token: take [member %s] "
@@ -103,7 +100,7 @@ static void report_damage(const struct member_check *check, const struct cluster
 
 static void check_second_token(struct doctor *doctor, const struct member_exam *exam)
 {
-	if (!exam_is_member(exam) || !exam->health || !exam->health->is_second_token_out)
+	if (!exam_is_member(exam) || !exam->health->is_second_token_out)
 		return;
 
 	struct doctor_finding *line = findings_add(&doctor->findings, "tokens", exam->member.name);
@@ -288,14 +285,16 @@ static void check_clocks(struct doctor *doctor)
 static void check_versions(struct doctor *doctor, const struct member_exam *first)
 {
 	struct doctor_finding *finding = findings_add(&doctor->findings, "version", "");
-	finding_set(finding, FINDING_OK, "cratond %s, craton " CRATON_VERSION, exam_version(first));
+	finding_set(finding, FINDING_OK, "cratond %s, craton " CRATON_VERSION,
+	            first->health->version);
 	for (size_t i = 0; i < doctor->exam_count; i++) {
 		const struct member_exam *exam = &doctor->exams[i];
-		if (!exam_is_member(exam) || strcmp(exam_version(exam), exam_version(first)) == 0)
+		if (!exam_is_member(exam) ||
+		    strcmp(exam->health->version, first->health->version) == 0)
 			continue;
 		finding_set(finding, FINDING_WARNING, "%s runs %s, but %s runs %s",
-		            first->member.name, exam_version(first), exam->member.name,
-		            exam_version(exam));
+		            first->member.name, first->health->version, exam->member.name,
+		            exam->health->version);
 		finding_advise(finding,
 		               "Upgrade the remaining nodes, then run `craton cluster upgrade`.");
 	}
@@ -332,17 +331,10 @@ static void check_view(struct doctor *doctor, const struct cluster_view *view)
 		return;
 
 	check_named_members(doctor, view);
-	if (view->informed) {
-		check_majority(doctor, view);
-		if (view->witnesses)
-			check_tokens(doctor, view);
-		check_clocks(doctor);
-	} else {
-		finding_set(findings_add(&doctor->findings, "majority", ""), FINDING_SKIPPED,
-		            "cratond 0.1.0 reports it only to `craton status`");
-		finding_set(findings_add(&doctor->findings, "clock", ""), FINDING_SKIPPED,
-		            "cratond 0.1.0 does not report its time");
-	}
+	check_majority(doctor, view);
+	if (view->witnesses)
+		check_tokens(doctor, view);
+	check_clocks(doctor);
 	check_versions(doctor, first);
 }
 

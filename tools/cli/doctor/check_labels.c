@@ -86,11 +86,8 @@ static void report_first_pair(const struct key_label_search *search, struct doct
 		"several secret keys have the label \"%s\", so no Java program can open the slot",
 		key->label);
 	if (key[0].is_version && key[1].is_master)
-		finding_advise(finding,
-		               "Run `craton key convert %s`, then the doctor again. Upgrade craton "
-		               "on all hosts first: `craton key unwrap %s` and `rewrap` "
-		               "of release 0.3.0 then refuse the files of earlier versions.",
-		               name.text, name.text);
+		finding_advise(finding, "Run `craton key convert %s`, then the doctor again.",
+		               name.text);
 	else if (key[0].is_kmip || key[1].is_kmip)
 		finding_advise(finding,
 		               "One is a KMIP key. Change its Name with a KMIP client, or give "

@@ -20,8 +20,7 @@ static int rank_exam(const struct member_exam *exam)
 	bool is_well = exam->reach.problem.level != FINDING_ERROR;
 	if (!is_well && !exam->slot) /* it may not have caught up */
 		return 0;
-	return 1 + 4 * is_well + 2 * (!exam->health || exam->health->in_contact) +
-	       (exam->slot != NULL);
+	return 1 + 4 * is_well + 2 * (exam->health->in_contact != 0) + (exam->slot != NULL);
 }
 
 static struct member_exam *choose_exam(struct doctor *doctor)
@@ -45,16 +44,9 @@ static void list_slots(const Craton__SlotListReply *list, char *text, size_t siz
 }
 
 /* As access lists name this client. */
-static struct shell_word name_client(const struct doctor *doctor, const struct member_exam *exam)
+static struct shell_word name_client(const struct member_exam *exam)
 {
-	char name[IDENTITY_TEXT_SIZE];
-	if (exam->health)
-		return shell_word_quote(exam->health->client);
-	if (exam->member.address.is_unix)
-		snprintf(name, sizeof name, "user:%s", doctor->user);
-	else
-		snprintf(name, sizeof name, "client:%s", tls_identity(doctor->tls)->name);
-	return shell_word_quote(name);
+	return shell_word_quote(exam->health->client);
 }
 
 /* Nodes do not tell a client whether a slot exists that it may not use. */
@@ -66,7 +58,7 @@ static void describe_missing_slot(const struct doctor *doctor, const struct memb
 	snprintf(id, sizeof id, "%" PRId64, config->slot);
 	list_slots(exam->slots->slot_list, visible, sizeof visible);
 	struct shell_word slot = shell_word_quote(config->slot_label ? config->slot_label : id),
-			  client = name_client(doctor, exam);
+			  client = name_client(exam);
 	if (exam->slots_matching > 1) {
 		finding_set(finding, FINDING_ERROR,
 		            "several slots have the label \"%s\"; visible slots: %s",

@@ -12,7 +12,7 @@ static bool is_second_token_out(const struct doctor *doctor)
 {
 	for (size_t i = 0; i < doctor->exam_count; i++) {
 		const struct member_exam *exam = &doctor->exams[i];
-		if (exam_is_member(exam) && exam->health && exam->health->is_second_token_out)
+		if (exam_is_member(exam) && exam->health->is_second_token_out)
 			return true;
 	}
 	return false;
@@ -72,10 +72,9 @@ static void add_exam(json_t *object, const struct member_exam *exam)
 	put_escaped(object, "address", exam->member.address_text);
 	json_put_bool(object, "learned", exam->is_learned);
 	json_put_bool(object, "reachable", exam->greeting != NULL);
-	if (exam->greeting)
-		put_escaped(object, "version", exam_version(exam));
 	if (exam->health) {
 		const Craton__NodeHealth *health = exam->health;
+		put_escaped(object, "version", health->version);
 		put_escaped(object, "state",
 		            health->is_witness
 		                    ? view_name_own_state(node_state_parse(health->state), true)

@@ -23,10 +23,6 @@ static enum err report_result(const char *name, const struct key_versions *versi
 	printf("The label \"%s\" now leads to one key, and earlier versions are labelled \"%s "
 	       "(version N)\".\n",
 	       name, name);
-	fflush(stdout);
-	fprintf(stderr, "craton: warning: `craton key unwrap LABEL` and `rewrap` of release 0.3.0 "
-	                "refuse the files of earlier versions; upgrade these hosts, or "
-	                "rewrap their files\n");
 	return ERR_OK;
 }
 

@@ -80,7 +80,6 @@ void key_copies_report(const struct options *options, const struct found_keys *k
 	json_t *names = json_object();
 	bool is_read = catalog_open(options, CATALOG_INVENTORY, NULL, &inventory, &complaint) ==
 	                       ERR_OK &&
-	               inventory.slots->inventory->keeps_history &&
 	               read_trail(&inventory.admin, keys, names, &complaint) == ERR_OK;
 	FILE *out = is_read && !options->json ? stdout : stderr;
 	catalog_close(&inventory);

@@ -28,8 +28,6 @@ static enum err make_escrowed(struct key_create_task *creation, struct complaint
 		rv = key_kind_store(session, order, key, &creation->own);
 		err = key_explain(rv, complaint, "the key cannot be stored");
 	}
-	if (period_is_too_new(order->period_s, rv))
-		err = period_explain_old_cluster(order->period_s, complaint);
 	if (rv == CKR_TOKEN_WRITE_PROTECTED || rv == CKR_ATTRIBUTE_TYPE_INVALID ||
 	    rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_ACTION_PROHIBITED)
 		escrow_remove_file(&creation->escrow, order->label, &order->id);
@@ -45,8 +43,6 @@ static enum err make_version(struct key_create_task *creation, uint32_t number,
 	if (creation->run.escrow == ESCROW_WANTED)
 		return make_escrowed(creation, complaint);
 	CK_RV rv = key_kind_generate(&creation->session, &creation->order, false, &creation->own);
-	if (period_is_too_new(creation->order.period_s, rv))
-		return period_explain_old_cluster(creation->order.period_s, complaint);
 	if (key_kind_is_post_quantum(kind) &&
 	    (rv == CKR_MECHANISM_INVALID || rv == CKR_PARAMETER_SET_NOT_SUPPORTED))
 		return complain(

@@ -100,14 +100,12 @@ static bool name_curve(struct bytes curve, struct key_text *out)
 	return true;
 }
 
-/* The inventory of a node of 0.2.0 has CKA_PUBLIC_KEY_INFO, but no CKA_PARAMETER_SET. */
 static bool name_parameter_set(const struct attribute_list *key, struct key_text *out)
 {
-	struct public_value value = { .set = parameter_set_of(key) };
-	if (!value.set && (key_type_of(key)->layout != KEY_LAYOUT_PARAMETER_SET ||
-	                   !public_value_read_object(key, &value)))
+	const struct parameter_set *set = parameter_set_of(key);
+	if (!set)
 		return false;
-	snprintf(out->text, sizeof out->text, "%s", key_kind_from_set(value.set).name);
+	snprintf(out->text, sizeof out->text, "%s", key_kind_from_set(set).name);
 	return true;
 }
 
@@ -121,7 +119,7 @@ struct data_words {
 	const char *class;
 };
 
-/* The inventory of 0.4.0 has no Object Type, but that release stores only Secret Data. */
+/* A record of 0.4.0 has no Object Type, but that release stored only Secret Data. */
 static struct data_words name_kmip_data(const struct key_object *object)
 {
 	switch (kmip_record_get_type(key_object_bytes(object, CKA_CRATON_KMIP))) {
@@ -273,8 +271,7 @@ void key_describe_print_last_use(const struct found_key *key)
 	if (last)
 		key_describe_print_step(last);
 	else if (!key->parts[0].object.history)
-		printf("unknown; only an administrator or auditor of an upgraded cluster can read "
-		       "it");
+		printf("unknown; only an administrator or auditor can read it");
 	else if (key_has_whole_history(key))
 		printf("never");
 	else

@@ -102,8 +102,7 @@ enum err show_public(struct catalog *catalog, const struct options *options,
 
 /*
  * Prints the latest audit records of changes to `keys`, or adds them to the JSON `document` if that
- * is not NULL. It shows no records to a client, or before the cluster has been upgraded to keep
- * them.
+ * is not NULL. It shows no records to a client.
  */
 enum err show_records(struct catalog *catalog, const struct found_keys *keys, json_t *document,
                       struct complaint *complaint);

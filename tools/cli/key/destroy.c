@@ -246,7 +246,7 @@ static enum err confirm_destruction(const struct options *options,
 static CK_RV send_destruction(const struct key_session *session, const struct key_object *object)
 {
 	struct kmip_head head;
-	if (session->craton && kmip_head_of_object(&object->attributes, &head) &&
+	if (kmip_head_of_object(&object->attributes, &head) &&
 	    kmip_needs_revision_to_destroy(&object->attributes))
 		return session->craton->destroy_kmip_object(session->handle, object->handle,
 		                                            (CK_ULONG)head.revision);

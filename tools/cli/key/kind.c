@@ -178,7 +178,7 @@ static CK_RV generate_secret(const struct key_session *session, const struct key
 		KEY_ATTRIBUTE(CKA_CRATON_ROTATE_AFTER, period),
 	};
 
-	/* Older nodes refuse the last attribute, and a session object cannot have it. */
+	/* The last attribute is only for a token object with a period. */
 	CK_ULONG left_out = order->period_s && !exportable ? 0 : 1;
 	return session->p11->C_GenerateKey(session->handle, &mechanism, template,
 	                                   COUNT(template) - left_out, out);
@@ -196,7 +196,7 @@ static CK_ATTRIBUTE describe_group(const struct key_kind *kind)
 		key_kind_is_post_quantum(kind) ? CKA_PARAMETER_SET : CKA_MODULUS_BITS, kind->size);
 }
 
-/* The last attribute of each template is for ML-KEM alone, since earlier releases refuse it. */
+/* The last attribute of each template is for ML-KEM alone. */
 static CK_RV generate_pair(const struct key_session *session, const struct key_order *order,
                            CK_OBJECT_HANDLE *private_key)
 {

@@ -185,15 +185,13 @@ static enum err walk_renamed(struct lookup *lookup, struct complaint *complaint)
 	                     : err;
 }
 
-/* Nodes of 0.4.0 have no imported identifiers, and their inventory refuses a search for one. */
 static enum err walk_kmip_id(struct lookup *lookup, struct complaint *complaint)
 {
 	const struct key_search *search = lookup->search;
 	const CK_ATTRIBUTE match = KEY_ATTRIBUTE_TEXT(CKA_CRATON_KMIP_ID, search->name->text);
 	const struct catalog_query query = { search->slot, &match, 1, search->is_destroyed, 0 };
 
-	enum err err = catalog_walk(lookup->catalog, &query, add_match, lookup, complaint);
-	return err == ERR_REFUSED && lookup->catalog->is_inventory ? ERR_OK : err;
+	return catalog_walk(lookup->catalog, &query, add_match, lookup, complaint);
 }
 
 static void keep_keys(struct found_keys *keys, bool (*is_kept)(const struct key_object *))

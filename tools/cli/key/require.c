@@ -3,16 +3,15 @@
 #include <stdio.h>
 #include <string.h>
 
-static const char earlier_release[] = "runs an earlier release, which cannot tell; upgrade it",
-		  lacks_keys[] = "cannot open such keys";
+static const char lacks_keys[] = "cannot open such keys";
 
 static enum err list_members(struct admin *client, Craton__Reply **out, struct complaint *complaint)
 {
 	enum err err = admin_read_retrying(client, REQUEST_FOR(member_list, NULL), out, complaint);
-	if (client->codes.is_unknown_request || (err == ERR_OK && !(*out)->member_list->n_members))
+	if (err == ERR_OK && !(*out)->member_list->n_members)
 		return complain(complaint, ERR_REFUSED,
-		                "--require all: the cluster has no list of its members yet; "
-		                "upgrade all nodes, and run `craton cluster upgrade`");
+		                "--require all: the cluster has no list of its members yet; see "
+		                "`craton status`");
 	return err;
 }
 
@@ -27,8 +26,6 @@ static bool find_address(struct admin *client, const Craton__Member *listed,
 
 static const char *judge_health(const Craton__NodeHealth *health, const char *example)
 {
-	if (!health || !health->tells_key_kinds)
-		return earlier_release;
 	if (node_state_parse(health->state) != NODE_SERVING || health->is_suspended)
 		return "is not serving";
 	if (!health->in_contact)
@@ -50,8 +47,11 @@ static const char *judge_member(struct admin *client, const Craton__Member *list
 		return "has no address in these settings; add its [member] section and a "
 		       "certificate";
 	struct admin_connection connection;
-	if (admin_connect_unchecked(client, &member, client->config.connect_ms, &connection,
-	                            NULL) != ERR_OK)
+	enum err err = admin_connect_unchecked(client, &member, client->config.connect_ms,
+	                                       &connection, NULL);
+	if (connection.is_too_old)
+		return "must be upgraded";
+	if (err != ERR_OK)
 		return connection.has_refused ? "refuses this client" : "does not answer";
 	const Craton__HelloReply *hello = connection.hello->hello;
 	bool is_itself = strcmp(hello->node, listed->name) == 0 &&
@@ -106,7 +106,7 @@ void require_warn_of_members(struct admin *client, const char *example)
 		const Craton__Member *member = reply->member_list->members[i];
 		const char *reason = judge_member(client, member, example);
 		size_t used = strlen(names);
-		if (reason == earlier_release || reason == lacks_keys)
+		if (reason == lacks_keys)
 			snprintf(names + used, sizeof names - used, "%s%s", used ? ", " : "",
 			         member->name);
 	}

@@ -109,7 +109,7 @@ static enum err refuse_fixed_versions(const struct key_revert *task)
 
 /* ---- The steps */
 
-/* A period must end in any case, because the version may be due, and a timer would replace it. */
+/* The mark also ends the period: the version may be due, and a timer would replace it. */
 static enum err mark_version(struct key_revert *task)
 {
 	const struct key_session *session = &task->session;
@@ -121,10 +121,6 @@ static enum err mark_version(struct key_revert *task)
 		rv = period_write(session, task->chosen->handle, KEY_PERIOD_REFUSED);
 		task->is_marked = rv == CKR_OK;
 		task->has_changed = task->is_marked;
-	}
-	if (period_is_too_new(KEY_PERIOD_REFUSED, rv)) {
-		rv = period_write(session, task->chosen->handle, 0);
-		task->has_changed = rv == CKR_OK;
 	}
 	return key_explain(rv, task->complaint, "version %" PRIu32 " of \"%s\" cannot be changed",
 	                   task->chosen->number, task->name.data);
@@ -176,18 +172,11 @@ static enum err perform_step(struct key_revert *task, bool *is_complete)
 
 static void print_warnings(const struct key_revert *task)
 {
-	const char *name = task->name.data;
 	fflush(stdout);
 
-	if (!task->is_marked && task->chosen->is_fixed)
+	if (!task->is_marked)
 		fprintf(stderr, "craton: warning: this version is not modifiable, so it is not "
 		                "marked as never to be rotated\n");
-	else if (!task->is_marked)
-		fprintf(stderr,
-		        "craton: warning: the key has no period now, but the cluster cannot mark "
-		        "it as never to be rotated yet. After `craton cluster upgrade`, run "
-		        "`craton key set %s --rotation refuse`\n",
-		        shell_word_quote(name).text);
 
 	if (version_find_newest(&task->versions) != task->chosen)
 		fprintf(stderr,

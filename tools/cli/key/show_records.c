@@ -68,8 +68,8 @@ enum err show_records(struct catalog *catalog, const struct found_keys *keys, js
                       struct complaint *complaint)
 {
 	struct latest_records records = { .count = 0 };
-	bool has_trail = catalog->is_inventory && catalog->slots->inventory->keeps_history;
-	enum err err = has_trail ? read_records(catalog, keys, &records, complaint) : ERR_OK;
+	enum err err = catalog->is_inventory ? read_records(catalog, keys, &records, complaint)
+	                                     : ERR_OK;
 	json_t *changes = document ? json_put(document, "changes", json_array()) : NULL;
 	if (err == ERR_OK && !document && records.count)
 		print_records(&records);

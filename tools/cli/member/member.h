@@ -153,8 +153,7 @@ enum err member_confirm_fingerprint(struct member_task *task, const char *name,
 
 /*
  * Asks the cluster once whether the host of the new member `name` is waiting with a join code, and
- * sets `*needs_code`. A node of release 0.2.0 cannot tell, which gives ERR_REFUSED with
- * admin->codes.is_unknown_request set.
+ * sets `*needs_code`.
  */
 enum err member_probe(struct member_task *task, const char *name, bool *needs_code,
                       struct complaint *complaint);
@@ -232,7 +231,7 @@ bool sponsor_token_replace_pin(struct admin *admin, struct sponsor_token *token,
 
 /*
  * Checks `address` before the member `name` is moved to it, and warns if it cannot be checked yet.
- * Without a majority, or with nodes of an earlier release, any address passes.
+ * Without a majority, any address passes.
  *
  * Returns ERR_REFUSED if the node runs and the address may be that of its clone. Unless `is_forced`
  * is true, it also refuses if another node answers there, or if the running node does not answer

@@ -51,7 +51,7 @@ static void retire_stored_pin(struct admin *admin, const char *node)
 		        path.text, node);
 }
 
-/* Releases up to 0.3.0 neither store a serial number nor send one. */
+/* A PIN that release 0.3.0 or earlier has stored has no serial number. */
 static bool is_of_other_token(const struct admin *admin, const struct path *stored,
                               const struct sponsor_token *token)
 {
@@ -186,8 +186,7 @@ enum err sponsor_token_prepare(struct admin *admin, const struct options *option
 		fprintf(stderr,
 		        "craton: warning: node %s sends the domain keys to %s over TLS without "
 		        "ML-KEM, so a future quantum computer could read them from a "
-		        "recording. ML-KEM needs OpenSSL 3.5 and a release after 0.2.0 at both "
-		        "ends\n",
+		        "recording. ML-KEM needs OpenSSL 3.5 at both ends\n",
 		        token->node, token->classical_peer);
 
 	struct pin_input input = { .file = file,
@@ -238,7 +237,6 @@ struct admission_task {
 	const struct client_member *through; /* the only sponsor; NULL: any member */
 	size_t preferred;                    /* the member that is asked first */
 	bool needs_code;
-	bool is_sponsor_old; /* it knows no codes */
 };
 
 static ProtobufCBinaryData make_code_field(const struct admission_task *admission)
@@ -267,9 +265,6 @@ static enum err choose_authentication(struct admission_task *admission, struct c
 	enum err err = task->options->fingerprint ? ERR_OK
 	                                          : member_probe(task, admission->name,
 	                                                         &admission->needs_code, complaint);
-	admission->is_sponsor_old = err == ERR_REFUSED && task->admin->codes.is_unknown_request;
-	if (admission->is_sponsor_old && !task->options->code_file)
-		return ERR_OK;
 	if (err != ERR_OK || !admission->needs_code)
 		return err;
 	task->admin->only = &task->admin->config.members[task->admin->member];
@@ -288,15 +283,7 @@ static enum err meet_once(struct admission_task *admission, Craton__Reply **out,
 		return err;
 	body.name = wire_text(admission->name);
 	body.code = make_code_field(admission);
-	err = admin_read(task->admin, REQUEST_FOR(member_meet, &body), out, complaint);
-	if (err == ERR_REFUSED && admission->is_sponsor_old) {
-		const struct complaint why = *complaint;
-		return complain(complaint, err,
-		                "%s. If the host shows a code: this node is too old for that; "
-		                "upgrade it, or name another with --through",
-		                why.text);
-	}
-	return err;
+	return admin_read(task->admin, REQUEST_FOR(member_meet, &body), out, complaint);
 }
 
 /* The host may have begun to answer just after the preferred member called it. That member gets

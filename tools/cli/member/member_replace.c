@@ -161,10 +161,7 @@ static enum err send_replacement(const struct replace_job *job, Craton__MemberRe
 	if (task->code)
 		body->code = (ProtobufCBinaryData){ task->code->size, task->code->data };
 
-	enum err err = admin_read(task->admin, REQUEST_FOR(member_replace, body), out, complaint);
-	if (err == ERR_REFUSED && task->admin->codes.is_unknown_request)
-		return complain(complaint, err, ADVICE_REPLACE_IN_STEPS);
-	return err;
+	return admin_read(task->admin, REQUEST_FOR(member_replace, body), out, complaint);
 }
 
 static enum err commit_replacement(struct replace_job *job, const Craton__MemberReplaceReply *trial,

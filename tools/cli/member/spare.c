@@ -8,7 +8,6 @@
 #include "common/messages/bytes.h"
 #include "common/base/text/format.h"
 #include "common/status/spare.h"
-#include "common/wire/levels.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -38,18 +37,16 @@ ADMIN_COMMAND(spare_list_run)(struct admin *admin, const struct options *options
                               struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
-	enum err err = ERR_OK;
-	if (cluster_facts_fetch(admin, &reply, NULL) != ERR_OK ||
-	    reply->status->level < SPARE_LEVEL)
-		err = complain(complaint, ERR_CLOSED,
-		               "no reachable member supports spare tokens; see `craton status`, "
-		               "and run `craton cluster upgrade` after an upgrade");
-	else if (options->json)
+	enum err err = cluster_facts_fetch(admin, &reply, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	if (options->json)
 		json_print(status_spares_to_json(reply->status, clock_wall_ms()));
 	else
 		print_table(reply->status);
 	reply_free(reply);
-	return err;
+	return ERR_OK;
 }
 
 static void describe_in_json(const Craton__SpareToken *token, bool is_removed)
@@ -113,10 +110,9 @@ static enum err record_check(struct admin *admin, const Craton__Status *body,
                              const struct options *options, struct complaint *complaint)
 {
 	size_t at = 0;
-	if (!body || body->level < SPARE_PASSED_LEVEL)
+	if (!body)
 		return complain(complaint, ERR_CLOSED,
-		                "no reachable member can record a check; see `craton status`, and "
-		                "run `craton cluster upgrade` after an upgrade");
+		                "no reachable member can record a check; see `craton status`");
 	while (at < body->n_spares && strcmp(body->spares[at]->name, options->operand) != 0)
 		at++;
 	if (at == body->n_spares)

@@ -5,7 +5,6 @@
 #include "common/base/text/format.h"
 #include "tools/loader/installation.h"
 #include "tools/cli/status.h"
-#include "common/wire/levels.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -82,10 +81,9 @@ static enum err create_spare(struct admin *admin, const struct options *options,
 {
 	const ProtobufCBinaryData *domain = view_find_domain(view);
 	const Craton__SpareToken *record = NULL;
-	if (!domain || view->facts->level < SPARE_LEVEL)
+	if (!domain || !view->facts)
 		return complain(complaint, ERR_CLOSED,
-		                "no reachable member can enrol a spare token; see `craton status`, "
-		                "and run `craton cluster upgrade` after an upgrade");
+		                "no reachable member can enrol a spare token; see `craton status`");
 	if (options->through && !admin_member(admin, options->through, complaint))
 		return ERR_NOT_FOUND;
 	for (size_t i = 0; i < view->facts->n_spares; i++)

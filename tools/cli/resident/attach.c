@@ -2,7 +2,6 @@
 #include "tools/cli/resident/attach.h"
 #include "tools/cli/slot/slot_uri.h"
 #include "common/messages/bytes.h"
-#include "common/wire/levels.h"
 #include "tools/cli/slot/slots.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -302,9 +301,6 @@ static enum err open_slot(struct attachment *job, const struct options *options,
 	struct catalog *catalog = &job->catalog;
 
 	enum err err = catalog_open(options, CATALOG_CURRENT_INVENTORY, NULL, catalog, complaint);
-	if (err == ERR_OK)
-		err = slots_require_level(&catalog->admin, RESIDENT_LEVEL, "resident keys",
-		                          complaint);
 	if (err == ERR_OK)
 		err = catalog_choose_slot(catalog, options, name, &job->slot, complaint);
 

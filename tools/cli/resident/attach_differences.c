@@ -308,10 +308,7 @@ void attachment_report_uncompared(const struct attachment *job, const struct off
 		if (is_expected && list && !list->is_compared && offers_to_slot(list, job->slot))
 			fprintf(stderr,
 			        "craton: warning: %s: has not listed all that differs between its "
-			        "token "
-			        "and the slot; upgrade it if it runs an older release, and repeat "
-			        "this "
-			        "command\n",
+			        "token and the slot; repeat this command\n",
 			        member->name);
 	}
 }

@@ -90,7 +90,7 @@ static enum err exchange_batch(struct attachment *job, struct attach_batch *batc
 	if (err == ERR_OK) {
 		const Craton__NodeHealth *health = connection.hello->hello->health;
 		batch->is_sent = true;
-		batch->was_out_of_service = health && strcmp(health->state, "serving") != 0;
+		batch->was_out_of_service = strcmp(health->state, "serving") != 0;
 		err = admin_exchange(&connection, request, admin->config.command_ms, out,
 		                     complaint);
 	}

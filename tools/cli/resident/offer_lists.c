@@ -37,11 +37,7 @@ static void take_result(struct admin *admin, struct member_reply *result,
 {
 	member->member = result->connection.member;
 	member->complaint = result->complaint;
-	member->is_too_old = result->connection.codes.is_unknown_request;
-	if (member->is_too_old)
-		complaint_set(&member->complaint,
-		              "%s: runs an older release, which has no resident keys; upgrade it",
-		              member->name);
+	member->is_too_old = result->connection.is_too_old;
 	if (!result->reply)
 		return;
 

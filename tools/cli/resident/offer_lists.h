@@ -14,7 +14,7 @@ struct member_offers {
 	Craton__Reply *reply;
 	struct complaint complaint;
 
-	/* True if the member runs a release without resident keys. */
+	/* True if the member runs a release that this command does not support. */
 	bool is_too_old;
 };
 

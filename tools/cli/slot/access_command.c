@@ -1,6 +1,5 @@
 /* craton slot access. */
 #include "common/base/terminal/prompt.h"
-#include "common/wire/levels.h"
 #include "tools/cli/slot/access_review.h"
 #include <inttypes.h>
 #include <string.h>
@@ -11,26 +10,11 @@ struct access_task {
 	const struct options *options;
 	const Craton__SlotListReply *slots;
 	const Craton__SlotInfo *slot;
-	uint32_t level;
 	struct access_request request;
 	struct access_plan plan;
 };
 
 /* ---- before the change */
-
-static enum err check_level(struct access_task *task, struct complaint *complaint)
-{
-	const struct access_entries *added = &task->request.added;
-	enum err err = ERR_OK;
-	if (access_list_names_rights(added->list, added->count))
-		err = slots_require_level(task->admin, RIGHTS_LEVEL, "rights of clients",
-		                          complaint);
-	else if (!task->request.replaces)
-		err = slots_require_level(task->admin, ACCESS_EDIT_LEVEL, "--add and --remove",
-		                          complaint);
-
-	return err == ERR_OK ? slots_fetch_level(task->admin, &task->level, complaint) : err;
-}
 
 static enum err check_open_slot(const struct access_task *task, struct complaint *complaint)
 {
@@ -52,12 +36,6 @@ static enum err check_open_slot(const struct access_task *task, struct complaint
 
 	fprintf(stderr, "craton: warning: %s\n", advice.text);
 	return ERR_OK;
-}
-
-static bool ends_all_logins(const struct access_task *task)
-{
-	return task->plan.drops_name && task->level >= LOGINS_LEVEL &&
-	       task->level < ACCESS_LOSS_LEVEL;
 }
 
 static bool has_same_list(const Craton__SlotInfo *slot, const Craton__SlotInfo *other)
@@ -90,13 +68,6 @@ static enum err check_list_unchanged(const struct access_task *task, struct comp
 static enum err confirm_change(const struct access_task *task, struct complaint *complaint)
 {
 	bool needs_answer = access_review_plan(task->admin, task->slots, task->slot, &task->plan);
-	if (ends_all_logins(task)) {
-		slot_warn_of_logout(task->slot);
-		fprintf(stderr,
-		        "craton: once every node is upgraded and `craton cluster upgrade` has "
-		        "run, only the clients that lose access are logged out\n");
-		needs_answer = true;
-	}
 
 	if (!needs_answer || task->options->yes || !isatty(STDIN_FILENO))
 		return ERR_OK;
@@ -130,42 +101,6 @@ static enum err send_edit(struct access_task *task, struct complaint *complaint)
 	                             complaint);
 }
 
-/* Below ACCESS_LOSS_LEVEL an edit has one name, and ends no login. The additions come first, so
- * that no client is shut out while its successor waits for votes. */
-static enum err send_single_edits(const struct access_task *task, struct complaint *complaint)
-{
-	const struct access_entries *added = &task->request.added;
-	const struct access_entries *removed = &task->request.removed;
-	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < added->count; i++)
-		err = slot_edit_access(task->admin, task->slot, added->list[i], false, complaint);
-	for (size_t i = 0; err == ERR_OK && i < removed->count; i++)
-		err = slot_edit_access(task->admin, task->slot, removed->list[i], true, complaint);
-	if (err != ERR_OK || !ends_all_logins(task))
-		return err;
-
-	Craton__SlotLogout body = CRATON__SLOT_LOGOUT__INIT;
-	struct complaint cause;
-	body.slot = task->slot->slot;
-	err = admin_mutate_retrying(task->admin, REQUEST_FOR(slot_logout, &body), NULL, &cause);
-	if (err != ERR_OK)
-		complaint_set(
-			complaint,
-			"the list has changed, but the logins have not ended: %s; run `craton slot "
-			"logout %" PRIu32 "`",
-			cause.text, body.slot);
-	return err;
-}
-
-static enum err send_change(struct access_task *task, struct complaint *complaint)
-{
-	if (task->request.replaces)
-		return send_list(task, complaint);
-	if (task->level >= ACCESS_LOSS_LEVEL)
-		return send_edit(task, complaint);
-	return send_single_edits(task, complaint);
-}
-
 static bool is_any_change(const struct access_plan *plan)
 {
 	for (size_t i = 0; i < plan->count; i++)
@@ -177,19 +112,18 @@ static bool is_any_change(const struct access_plan *plan)
 static enum err change_access(struct access_task *task, struct complaint *complaint)
 {
 	access_plan_make(&task->request, task->slots, task->slot, &task->plan);
-	enum err err = check_level(task, complaint);
-	if (err == ERR_OK)
-		err = check_open_slot(task, complaint);
+	enum err err = check_open_slot(task, complaint);
 	if (err == ERR_OK)
 		err = confirm_change(task, complaint);
 	if (err == ERR_OK)
-		err = send_change(task, complaint);
+		err = task->request.replaces ? send_list(task, complaint)
+		                             : send_edit(task, complaint);
 	if (err != ERR_OK)
 		return err;
 
 	printf("The change is in force.\n");
 	json_put_text(json_result(), "label", task->slot->label);
-	json_put_bool(json_result(), "all_logins_ended", ends_all_logins(task));
+	json_put_bool(json_result(), "all_logins_ended", false);
 	json_put_bool(json_result(), "changed", is_any_change(&task->plan));
 	slot_put_result(task->admin, task->slot->slot);
 	return ERR_OK;

@@ -1,7 +1,6 @@
 /* craton slot set | remove | unlock | logout, and the steps that other commands share. */
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/quantity.h"
-#include "common/wire/levels.h"
 #include "tools/cli/slot/slots.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -110,17 +109,6 @@ bool slot_limits_differ(const Craton__SlotInfo *slot, const Craton__SlotSet *lim
 	       (limits->sets_refuses_copying && limits->refuses_copying != slot->refuses_copying);
 }
 
-enum err slot_require_limits_level(struct admin *admin, const Craton__SlotSet *limits,
-                                   struct complaint *complaint)
-{
-	if (limits->sets_refuses_copying)
-		return slots_require_level(admin, COPYING_LEVEL, "rules for the copying mechanisms",
-		                           complaint);
-	if (!limits->sets_refuses_software_keys)
-		return ERR_OK;
-	return slots_require_level(admin, RESIDENT_LEVEL, "rules for software keys", complaint);
-}
-
 /* A limit of 0 is none. */
 static bool is_tighter(uint64_t limit, uint64_t present)
 {
@@ -157,8 +145,6 @@ static enum err set_limits(struct admin *admin, const struct options *options,
 		return complain(complaint, ERR_CONFIG,
 		                "slot set: nothing to set; use --max-objects, --max-bytes, "
 		                "--require-login, --software-keys or --copying-mechanisms");
-	if (err == ERR_OK)
-		err = slot_require_limits_level(admin, &body, complaint);
 	if (err == ERR_OK)
 		warn_of_limits(slot, &body);
 	body.slot = slot->slot;

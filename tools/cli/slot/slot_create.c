@@ -5,7 +5,6 @@
 #include "common/base/text/format.h"
 #include "tools/cli/slot/slots.h"
 #include "common/cryptoki/cryptoki.h"
-#include "common/wire/levels.h"
 #include "common/wire/shared_id.h"
 #include <ctype.h>
 #include <fcntl.h>
@@ -112,14 +111,11 @@ static bool ask_yes_or_no(const char *question)
 	return false;
 }
 
-/* A job in the background, or one whose output a script reads, is not asked. Nor is the
- * administrator of a cluster that has no limits yet. */
-static void offer_limits(struct admin *admin, Craton__SlotSet *limits)
+/* A job in the background, or one whose output a script reads, is not asked. */
+static void offer_limits(Craton__SlotSet *limits)
 {
 	char question[96];
-	struct complaint unheeded;
-	if (tcgetpgrp(STDIN_FILENO) != getpgrp() || !isatty(STDOUT_FILENO) ||
-	    slots_require_level(admin, QUOTA_LEVEL, "", &unheeded) != ERR_OK)
+	if (tcgetpgrp(STDIN_FILENO) != getpgrp() || !isatty(STDOUT_FILENO))
 		return;
 	if (!limits->sets_requires_login &&
 	    ask_yes_or_no("Require a login to create, change or destroy objects? [yes]:"))
@@ -364,7 +360,7 @@ static enum err create_or_find(struct admin *admin, struct new_slot *slot, bool 
 	enum err err = ERR_NOT_FOUND;
 	open_pending(admin->config.file, slot->label, &pending);
 	if (pending.is_resumed)
-		offer_limits(admin, &slot->limits);
+		offer_limits(&slot->limits);
 	if (is_interactive || pending.is_resumed)
 		err = find_existing(admin, slot, complaint);
 	else
@@ -373,7 +369,7 @@ static enum err create_or_find(struct admin *admin, struct new_slot *slot, bool 
 		fprintf(stderr, "craton: this slot existed already, with these PINs\n");
 	bool is_sent = pending.is_resumed || err == ERR_NOT_FOUND;
 	if (err == ERR_NOT_FOUND && !pending.is_resumed)
-		offer_limits(admin, &slot->limits);
+		offer_limits(&slot->limits);
 	if (err == ERR_NOT_FOUND)
 		err = create_once(admin, slot, &pending, complaint);
 	close_pending(&pending, !is_sent || (!retry_is_transient(err) && !ferror(stdout)));
@@ -393,7 +389,7 @@ static enum err read_pins_and_create(struct admin *admin, const struct options *
 	slot->pin = pin;
 	if (err == ERR_OK && options->if_missing) {
 		json_put_bool(json_result(), "changed", true);
-		offer_limits(admin, &slot->limits);
+		offer_limits(&slot->limits);
 		err = create_missing(admin, slot, complaint);
 	} else if (err == ERR_OK) {
 		err = create_or_find(admin, slot,
@@ -441,12 +437,6 @@ ADMIN_COMMAND(slot_create_run)(struct admin *admin, const struct options *option
 	enum err err = who_parse(options->allow, &slot.who, complaint);
 	if (err == ERR_OK)
 		err = slot_parse_limits(options, &slot.limits, complaint);
-	if (err == ERR_OK)
-		err = who_require_level(admin, &slot.who, complaint);
-	if (err == ERR_OK && slot_sets_limits(&slot.limits))
-		err = slots_require_level(admin, QUOTA_LEVEL, "limits of slots", complaint);
-	if (err == ERR_OK)
-		err = slot_require_limits_level(admin, &slot.limits, complaint);
 	if (err == ERR_OK && !options->label)
 		err = prompt_label(typed, sizeof typed, complaint);
 	if (err == ERR_OK)

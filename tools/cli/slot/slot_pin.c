@@ -1,7 +1,6 @@
 /* craton slot pin, and craton slot reset-so-pin. */
 #include "common/base/pin/pin_input.h"
 #include "common/base/secret_text.h"
-#include "common/wire/levels.h"
 #include "tools/cli/slot/slots.h"
 #include "common/cryptoki/cryptoki.h"
 #include <inttypes.h>
@@ -186,15 +185,12 @@ static void print_result(const struct pin_change *change)
 }
 
 /* The warning comes before the PINs are typed, so the administrator can still stop. */
-static void warn_if_logins_end(struct admin *admin, const struct options *options,
-                               const Craton__SlotInfo *slot)
+static void warn_if_logins_end(const struct options *options, const Craton__SlotInfo *slot)
 {
-	uint32_t level;
 	if (slot->token_flags & CKF_USER_PIN_TO_BE_CHANGED)
 		return; /* A pending PIN has no logins. */
 
-	if (options->reset ||
-	    (slots_fetch_level(admin, &level, NULL) == ERR_OK && level < LOGINS_LEVEL))
+	if (options->reset)
 		slot_warn_of_logout(slot);
 }
 
@@ -211,7 +207,7 @@ static enum err change_pin(struct admin *admin, const struct options *options,
 	struct secret *pin = NULL, *new_pin = NULL;
 	if (change.shown_role == SO && slot->token_flags & CKF_SO_PIN_TO_BE_CHANGED)
 		return explain_pending_so_pin(slot->slot, complaint);
-	warn_if_logins_end(admin, options, slot);
+	warn_if_logins_end(options, slot);
 
 	enum err err = read_current_pin(options, change.shown_role, &pin, complaint);
 	if (err == ERR_OK)
@@ -260,11 +256,8 @@ static enum err reset_so_pin(struct admin *admin, const struct options *options,
                              const Craton__SlotInfo *slot, struct complaint *complaint)
 {
 	struct secret *pin = NULL;
-	enum err err = slots_require_level(admin, SO_PIN_RESET_LEVEL, "resets of SO PINs",
-	                                   complaint);
-	if (err == ERR_OK)
-		err = slot_pin_read_new(options->new_pin_file, "CRATON_NEW_PIN",
-		                        "New PIN of the security officer", &pin, complaint);
+	enum err err = slot_pin_read_new(options->new_pin_file, "CRATON_NEW_PIN",
+	                                 "New PIN of the security officer", &pin, complaint);
 	if (err != ERR_OK)
 		return err;
 

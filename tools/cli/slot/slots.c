@@ -2,7 +2,6 @@
 #include "tools/cli/slot/slots.h"
 #include "tools/cli/print.h"
 #include "common/cryptoki/cryptoki.h"
-#include "common/wire/levels.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,35 +38,6 @@ bool slots_find_unix_member(const struct admin *admin, size_t *first)
 		if (admin->config.members[*first].address.is_unix)
 			return true;
 	return false;
-}
-
-enum err slots_fetch_level(struct admin *admin, uint32_t *level, struct complaint *complaint)
-{
-	Craton__Reply *reply = NULL;
-	enum err err = admin_read_retrying(admin, REQUEST_FOR(status, NULL), &reply, complaint);
-	*level = err == ERR_OK ? reply->status->level : 0;
-	reply_free(reply);
-	return err;
-}
-
-enum err slots_require_level(struct admin *admin, uint32_t level, const char *subject,
-                             struct complaint *complaint)
-{
-	uint32_t present;
-	enum err err = slots_fetch_level(admin, &present, complaint);
-	if (err == ERR_OK && present < level)
-		err = complain(complaint, ERR_REFUSED,
-		               "%s need a cluster upgrade that is not finished: upgrade every "
-		               "node, then run `craton cluster upgrade`",
-		               subject);
-	return err;
-}
-
-enum err who_require_level(struct admin *admin, const struct who *who, struct complaint *complaint)
-{
-	return access_list_names_rights(who->names, who->count)
-	               ? slots_require_level(admin, RIGHTS_LEVEL, "rights of clients", complaint)
-	               : ERR_OK;
 }
 
 enum err slots_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint)
@@ -144,7 +114,6 @@ bool slot_lists(const Craton__SlotInfo *slot, const char *identity)
 	return false;
 }
 
-/* Nodes of 0.3.0 and earlier send no rights. */
 static enum rights get_listed_rights(const Craton__SlotInfo *slot, size_t index)
 {
 	return index < slot->n_rights ? (enum rights)slot->rights[index] : RIGHTS_ALL;

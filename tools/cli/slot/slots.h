@@ -55,23 +55,6 @@ enum err slot_edit_access(struct admin *admin, const Craton__SlotInfo *slot, con
 /* Warns on stderr that the command is about to end the logins of all clients of `slot`. */
 void slot_warn_of_logout(const Craton__SlotInfo *slot);
 
-/* Fetches the cluster's format level (common/wire/levels.h). */
-enum err slots_fetch_level(struct admin *admin, uint32_t *level, struct complaint *complaint);
-
-/*
- * Returns ERR_REFUSED, with advice to upgrade, unless the cluster has reached the format level
- * `level` (common/wire/levels.h). `subject` names the feature at the start of the complaint, for
- * example "rights of clients".
- */
-enum err slots_require_level(struct admin *admin, uint32_t level, const char *subject,
-                             struct complaint *complaint);
-
-/*
- * Returns ERR_REFUSED if the access list `who` names rights, such as "=sign", and the cluster has
- * not been upgraded to support them.
- */
-enum err who_require_level(struct admin *admin, const struct who *who, struct complaint *complaint);
-
 /*
  * Parses the options of `slot set`, such as --max-objects, into `out`. The caller sets out->slot.
  * Returns ERR_CONFIG for an invalid value.
@@ -84,13 +67,6 @@ bool slot_sets_limits(const Craton__SlotSet *limits);
 
 /* Returns true if `limits` gives at least one limit of `slot` another value. */
 bool slot_limits_differ(const Craton__SlotInfo *slot, const Craton__SlotSet *limits);
-
-/*
- * Returns ERR_REFUSED if `limits` has a setting for which the cluster has not been upgraded. An
- * older node would ignore the setting.
- */
-enum err slot_require_limits_level(struct admin *admin, const Craton__SlotSet *limits,
-                                   struct complaint *complaint);
 
 /* Returns a sentence which says that the slot `id` refuses software keys, and what to do. */
 struct complaint slot_explain_software_refusal(uint32_t id);

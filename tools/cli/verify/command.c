@@ -7,9 +7,6 @@ static enum err send_outcome(const struct verify_run *run, bool has_passed,
 	const Craton__Status *status = run->view->informed->answer.status;
 	if (!run->view->has_majority)
 		return complain(complaint, ERR_BUSY, "the cluster has no majority");
-	if (status->level < VERIFY_LEVEL)
-		return complain(complaint, ERR_NOT_YET,
-		                "upgrade every node, then run `craton cluster upgrade`");
 
 	Craton__VerifyEnd body = CRATON__VERIFY_END__INIT;
 	body.era = status->era;

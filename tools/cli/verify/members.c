@@ -21,10 +21,6 @@ static enum err explain_absence(const struct view_member *seen, struct complaint
 		return complain(complaint, ERR_CLOSED,
 		                "%s: its address is not known; add [member %s] to the settings",
 		                name, name);
-	if (seen->answer.status->level_known < VERIFY_LEVEL)
-		return complain(complaint, ERR_REFUSED,
-		                "%s: it runs %s, which cannot verify; upgrade it", name,
-		                seen->version);
 	return ERR_OK;
 }
 

@@ -199,7 +199,7 @@ static enum err write_offer(struct offer_command *command, const struct node_off
 		                "that match several keys",
 		                command->config.file, OFFERS_MAX);
 
-	/* A node of an older release could not start again with this section in its file. */
+	/* The file changes only if the node can then be told. */
 	enum err err = offer_fetch_keys(command, false);
 	if (err != ERR_OK)
 		return err;

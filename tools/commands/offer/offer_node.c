@@ -57,9 +57,6 @@ static enum err judge_reply(struct offer_command *command, const Craton__Request
 {
 	const char *name = command->config.name;
 
-	if (reply->fault == CRATON__FAULT__FAULT_MALFORMED)
-		return complain(&command->complaint, ERR_CONFIG,
-		                "node %s runs a release without resident keys; restart it", name);
 	if (reply->fault == CRATON__FAULT__FAULT_REFUSED)
 		return complain(&command->complaint, ERR_REFUSED,
 		                "node %s refuses: %s; run this command as root", name,

@@ -227,8 +227,6 @@ Craton__SpareToken *live_cluster_find_spare(const struct live_cluster *live, con
 enum err live_cluster_remove_spare(struct live_cluster *live, Craton__SpareToken *spare,
                                    struct complaint *complaint)
 {
-	if (live->status->level < SPARE_REMOVAL_LEVEL)
-		return complain(complaint, ERR_REFUSED, "its version gate is not open yet");
 
 	Craton__SpareSet body = CRATON__SPARE_SET__INIT;
 	body.token = spare;

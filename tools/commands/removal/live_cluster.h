@@ -42,7 +42,6 @@ bool live_cluster_uses_domain(const struct live_cluster *live, const uint8_t *id
 Craton__SpareToken *live_cluster_find_spare(const struct live_cluster *live, const char *label,
                                             const char *serial);
 
-/* Does the same as `craton spare remove`. `live` must have been opened for a spare token. Returns
- * ERR_REFUSED below SPARE_REMOVAL_LEVEL, where a later `craton spare remove` would then fail. */
+/* Does the same as `craton spare remove`. `live` must have been opened for a spare token. */
 enum err live_cluster_remove_spare(struct live_cluster *live, Craton__SpareToken *spare,
                                    struct complaint *complaint);

@@ -100,8 +100,7 @@ void export_report_exposure(enum node_exposure exposure, FILE *out)
 {
 	if (exposure == NODE_EXPOSURE_POSSIBLE) {
 		fprintf(out, "The key may have passed through a node's memory. This is unknown "
-		             "because a call "
-		             "failed, or the node or the library is of an older release.\n");
+		             "because a call failed.\n");
 		json_put(json_result(), "in_node_memory", json_null());
 		return;
 	}

@@ -45,7 +45,7 @@ static const struct remark_text {
 	  "cannot handle such a key alone" },
 	{ REMARK_MAYBE_NODE_MEMORY, "maybe-node-memory",
 	  "its value may have passed through a node's memory; this is unknown "
-	  "because the call failed, or the node or the library is of an older release" },
+	  "because the call failed" },
 	{ REMARK_SOFTWARE_TOKEN, "software-token",
 	  "sensitive and from hardware, but sent to a software token, which has it in its host's "
 	  "memory" },

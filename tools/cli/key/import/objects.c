@@ -162,7 +162,6 @@ static CK_RV make_public_key(const struct import *import, const struct key_sessi
 	};
 	CK_ATTRIBUTE encapsulates = KEY_ATTRIBUTE_BOOL(CKA_ENCAPSULATE, true);
 	add_attributes(&template, KEY_TEMPLATE(flags));
-	/* earlier releases refuse the attribute */
 	if (attribute_list_bool(&import->key, CKA_DECAPSULATE, false))
 		add_attributes(&template, &encapsulates, 1);
 	return make_key(import, session, &import->public_key, &template, out);

@@ -27,23 +27,13 @@ static bool has_candidate(const struct move *move)
 	return false;
 }
 
-static enum err fetch_names(const struct move *move, const struct options *options,
-                            struct destroyed_names *out, struct complaint *complaint)
+static enum err fetch_names(const struct move *move, struct destroyed_names *out,
+                            struct complaint *complaint)
 {
 	CK_RV rv = key_slot_list_destroyed(KEY_SLOT(move->target), destroyed_names_add, out);
 	if (rv == CKR_OK && out->is_incomplete)
 		rv = CKR_HOST_MEMORY;
-	if (rv != CKR_FUNCTION_NOT_SUPPORTED)
-		return key_explain(rv, complaint, "the slot's destroyed keys cannot be listed");
-
-	if (options->skip_destroyed)
-		return complain(complaint, ERR_REFUSED,
-		                "--skip-destroyed needs a library and a node that can list "
-		                "destroyed keys, so nothing was moved; upgrade them");
-
-	fprintf(stderr, "craton: warning: the library or the nodes are too old to list destroyed "
-	                "keys, so this command would bring such a key back\n");
-	return ERR_OK;
+	return key_explain(rv, complaint, "the slot's destroyed keys cannot be listed");
 }
 
 /* Remarks on the objects whose names were destroyed, and returns the number of pending ones. */
@@ -104,7 +94,7 @@ enum err import_check_revivals(struct move *move, const struct options *options,
 		return ERR_OK;
 
 	struct destroyed_names names = { .list = NULL };
-	enum err err = fetch_names(move, options, &names, complaint);
+	enum err err = fetch_names(move, &names, complaint);
 	size_t count = err == ERR_OK ? mark_objects(move, &names) : 0;
 	free(names.list);
 	if (err != ERR_OK)

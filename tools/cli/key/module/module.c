@@ -3,6 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The minor version of the vendor interface in the library of the previous release. */
+constexpr CK_BYTE INTERFACE_MINOR_MIN = 3;
+
 static enum err initialise_library(CK_FUNCTION_LIST *functions,
                                    const struct module_settings *settings,
                                    struct complaint *complaint)
@@ -43,7 +46,6 @@ enum err key_module_load(const char *given, const struct module_settings *settin
 		                complaint->text);
 
 	CK_FUNCTION_LIST *functions = library.p11;
-	*craton = key_slot_find_interface(library.file);
 	enum err err = initialise_library(functions, settings, complaint);
 	if (err != ERR_OK)
 		return err;
@@ -53,6 +55,15 @@ enum err key_module_load(const char *given, const struct module_settings *settin
 		                "%s is another maker's module; --module and $CRATON_MODULE "
 		                "name " LIBRARY_NAME,
 		                path);
+	}
+
+	*craton = key_slot_find_interface(library.file);
+	if (!*craton || (*craton)->version.minor < INTERFACE_MINOR_MIN) {
+		functions->C_Finalize(NULL);
+		return complain(
+			complaint, ERR_CONFIG,
+			"%s is too old for this craton; upgrade it, or name another with --module",
+			path);
 	}
 	*out = functions;
 	return ERR_OK;

@@ -11,7 +11,7 @@
  * environment is restored afterwards.
  *
  * The library stays loaded, and the caller calls C_Finalize. `*craton` is set to Craton's vendor
- * functions, or to NULL for a library of release 0.3.0 or earlier.
+ * functions. Returns ERR_CONFIG for a library that is older than the previous release.
  */
 enum err key_module_load(const char *given, const struct module_settings *settings,
                          CK_FUNCTION_LIST **out, const struct craton_functions **craton,

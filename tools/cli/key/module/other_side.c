@@ -187,8 +187,7 @@ enum err other_side_add_slot(const struct options *options, struct module_settin
 	if (err != ERR_OK)
 		return err;
 
-	/* The library has had a vendor interface since release 0.4.0. */
-	bool is_craton = key_slot_find_interface(library.file) || strstr(side.module, LIBRARY_NAME);
+	bool is_craton = key_slot_find_interface(library.file) != NULL;
 	if (is_craton && (side.init_arguments || (uri.present & URI_OF_LOADING)))
 		return complain(complaint, ERR_CONFIG,
 		                LIBRARY_NAME " takes no init arguments and no entry point; name "

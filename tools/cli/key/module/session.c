@@ -181,23 +181,15 @@ bool key_session_is_slot(const struct key_session *session)
 	return session->craton || !session->is_other;
 }
 
-static CK_RV synchronize_session(const struct key_session *session, bool waits)
-{
-	if (!session->craton)
-		fprintf(stderr, "craton: warning: the library cannot tell whether its member is "
-		                "out of date; upgrade libcraton-pkcs11.so\n");
-	return key_slot_synchronize(KEY_SLOT(session), waits);
-}
-
 enum err key_session_require_current(const struct key_session *session, struct complaint *complaint)
 {
-	return key_explain(synchronize_session(session, true), complaint,
+	return key_explain(key_slot_synchronize(KEY_SLOT(session), true), complaint,
 	                   "the present keys of slot %lu cannot be read", session->slot);
 }
 
 void key_session_warn_if_stale(const struct key_session *session)
 {
-	if (synchronize_session(session, false) == CKR_CRATON_NOT_CURRENT)
+	if (key_slot_synchronize(KEY_SLOT(session), false) == CKR_CRATON_NOT_CURRENT)
 		fprintf(stderr, "craton: warning: no member is in contact with a majority, so this "
 		                "may be out of date\n");
 }

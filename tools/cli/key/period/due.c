@@ -463,11 +463,6 @@ static enum err check_options(const struct options *options, struct complaint *c
 /* A timer that could never rotate fails at its first run, and not only when a key is due. */
 static enum err check_session(const struct key_session *session, struct complaint *complaint)
 {
-	if (!session->craton)
-		return complain(
-			complaint, ERR_REFUSED,
-			"this library cannot tell whether a key is in a backup, so nothing was "
-			"rotated; upgrade libcraton-pkcs11.so");
 
 	enum rights rights = key_session_fetch_rights(session);
 	if (rights == RIGHTS_SIGN || rights == RIGHTS_USE)

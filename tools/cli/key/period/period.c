@@ -30,25 +30,6 @@ enum err period_parse(const char *text, uint64_t *period_s, struct complaint *co
 
 /* ---- the attributes */
 
-/* Release 0.5.0 knows the attribute, but not the value KEY_PERIOD_REFUSED. */
-bool period_is_too_new(uint64_t period_s, CK_RV rv)
-{
-	if (period_s == KEY_PERIOD_REFUSED && rv == CKR_ATTRIBUTE_VALUE_INVALID)
-		return true;
-	return period_s && rv == CKR_ATTRIBUTE_TYPE_INVALID;
-}
-
-enum err period_explain_old_cluster(uint64_t period_s, struct complaint *complaint)
-{
-	const char *what = "store a key's period";
-	if (period_s == KEY_PERIOD_REFUSED)
-		what = "mark a key as never to be rotated";
-	return complain(complaint, ERR_REFUSED,
-	                "the cluster cannot %s yet, so nothing was changed; upgrade all nodes, and "
-	                "run `craton cluster upgrade`",
-	                what);
-}
-
 CK_RV period_read_schedule(const struct key_session *session, CK_OBJECT_HANDLE version,
                            struct key_schedule *out)
 {
@@ -94,8 +75,6 @@ static enum err write_current(const struct key_session *session, const char *nam
 			name, shell_word_quote(name).text);
 
 	CK_RV rv = period_write(session, current->handle, period_s);
-	if (period_is_too_new(period_s, rv))
-		return period_explain_old_cluster(period_s, complaint);
 	return key_explain(rv, complaint, "the period of \"%s\" cannot be set", name);
 }
 

@@ -9,13 +9,6 @@
 /* Parses the value of --rotate-after. "never" gives 0. Returns ERR_CONFIG for a wrong text. */
 enum err period_parse(const char *text, uint64_t *period_s, struct complaint *complaint);
 
-/* Returns true if `rv` is the code with which older nodes refuse the value `period_s`, which may be
- * KEY_PERIOD_REFUSED. */
-bool period_is_too_new(uint64_t period_s, CK_RV rv);
-
-/* Explains that refusal. */
-enum err period_explain_old_cluster(uint64_t period_s, struct complaint *complaint);
-
 /* Stores `period_s` in one version, unless it has that value already. */
 CK_RV period_write(const struct key_session *session, CK_OBJECT_HANDLE version, uint64_t period_s);
 

@@ -11,8 +11,7 @@ static const struct {
 	                                "until the majority is back" },
 	[RECORD_MISSING] = { "missing", "the audit trail may lack this export, because no member "
 	                                "has stored its record; that needs a member with disk "
-	                                "space, and cratond and libcraton-pkcs11.so newer than "
-	                                "0.5.0. Note the key and its recipient yourself" },
+	                                "space. Note the key and its recipient yourself" },
 };
 
 /* An owner must be able to take a key out of a failing cluster. */
@@ -25,9 +24,7 @@ static bool is_outage(CK_RV rv)
 CK_RV export_record_write(const struct key_session *slot, CK_OBJECT_HANDLE key,
                           const char *recipient, enum record_state *state)
 {
-	CK_RV rv = CKR_CRATON_NOT_RECORDED;
-	if (slot->craton && slot->craton->version.minor >= 2)
-		rv = slot->craton->record_export(slot->handle, key, recipient);
+	CK_RV rv = slot->craton->record_export(slot->handle, key, recipient);
 
 	enum record_state reached = RECORD_COMMITTED;
 	if (rv == CKR_CRATON_RECORD_PENDING)

@@ -19,8 +19,7 @@ enum node_exposure exposure_judge_call(const struct key_session *session,
 	CK_ULONG exposure = CK_CRATON_EXPOSURE_UNKNOWN;
 	if (!key_session_is_slot(session))
 		return NODE_EXPOSURE_NONE;
-	if (session->craton && session->craton->version.minor >= 2)
-		session->craton->get_exposure(session->handle, &exposure);
+	session->craton->get_exposure(session->handle, &exposure);
 
 	if (exposure == CK_CRATON_EXPOSURE_NODE)
 		return NODE_EXPOSURE_CERTAIN;

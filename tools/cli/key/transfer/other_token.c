@@ -117,8 +117,7 @@ static enum err take_second_slot(struct key_session *token, const struct key_ses
 	token->shares_module = true;
 
 	if (token_find_slot_at(token->p11, 1, &token->slot) != CKR_OK)
-		return complain(complaint, ERR_CONFIG,
-		                "the library has only one slot; upgrade " LIBRARY_NAME);
+		return complain(complaint, ERR_CONFIG, "the library does not show the second slot");
 
 	struct token_entry found;
 	CK_RV rv = token_read_entry(token->p11, token->slot, &found);
