@@ -13,7 +13,7 @@
 node_state_deps = [raft_dep, store_dep, backend_dep, status_dep, pki_dep, wire_dep, base_dep, systemd, threads]
 node_state_lib = static_library('node-state',
   'access.c', 'config/config.c', 'config/config_check.c', 'client_table.c', 'damage.c', 'holders.c', 'last_run.c', 'left_behind.c', 'local_users.c', 'message.c', 'node_secrets.c', 'node_state.c',
-  'propose.c', 'request_stats.c', 'resident/offers.c', 'restart.c', 'sightings.c', 'signals.c', 'space.c', 'trust.c', 'user_database.c', 'witness.c',
+  'outdated_libraries.c', 'propose.c', 'request_stats.c', 'resident/offers.c', 'restart.c', 'sightings.c', 'signals.c', 'space.c', 'trust.c', 'user_database.c', 'witness.c',
   'config/offer_uri.c', 'tls/client_chains.c', 'tls/tls_files.c', 'tls/tls_renewal.c', 'tls/tls_watch.c',
   include_directories: top, dependencies: node_state_deps)
 node_state_dep = declare_dependency(link_with: node_state_lib, include_directories: top, dependencies: node_state_deps)

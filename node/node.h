@@ -9,6 +9,7 @@
 #include "node/counters.h"
 #include "node/damage.h"
 #include "node/local_users.h"
+#include "node/outdated_libraries.h"
 #include "node/request_stats.h"
 #include "node/space.h"
 #include "raft/consensus.h"
@@ -131,6 +132,7 @@ struct node {
 	struct client_table *clients;
 
 	struct local_users local_users;
+	struct outdated_libraries outdated_libraries;
 
 	/* This node's per-minute counts of calls and its records of changes, while they wait to
 	 * enter the audit trail (node/usage/usage.h). */

@@ -38,6 +38,9 @@ struct client {
 	/* The name of the client's program for the log, as the client states it in its Hello. */
 	char program[65];
 
+	/* The entry of this connection in node->outdated_libraries, or NULL. */
+	struct outdated_library *outdated_library;
+
 	/* The ids of the backups whose start and whose download were last logged on this
 	 * connection. They keep repeated requests for one backup from being logged again. */
 	char backup_begun[ID_TEXT_SIZE], backup_read[ID_TEXT_SIZE];

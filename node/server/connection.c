@@ -547,6 +547,8 @@ static enum err serve(struct connection *connection, struct client *client)
 	while (err == ERR_OK)
 		err = serve_one(connection, client);
 	local_users_count(&connection->node->local_users, &client->identity, -1);
+	outdated_libraries_disconnect(&connection->node->outdated_libraries,
+	                              client->outdated_library);
 	client_chains_close(chain);
 	return err;
 }

@@ -195,6 +195,8 @@ enum err greeting_await(struct connection *connection, struct client *client, de
 	if (err == ERR_OK) {
 		snprintf(client->program, sizeof client->program, "%s", request->hello->program);
 		connection->borrower.process = number_process(client, request->hello);
+		client->outdated_library = outdated_libraries_connect(
+			&connection->node->outdated_libraries, client->name, request->hello);
 		log_debug("node", "client connected client=%s origin=%s program=\"%s\"",
 		          client->name, client->origin, client->program);
 	}

@@ -361,7 +361,8 @@ static Craton__Status *build_own_status(struct node *node, const struct consensu
 
 	if (add_self(node, consensus, body) && add_vitals(node, consensus, body) &&
 	    add_peers(node, consensus, body) && add_basics(node, consensus, body) &&
-	    add_settings(node, body) && add_counters(node, consensus, body))
+	    add_settings(node, body) && add_counters(node, consensus, body) &&
+	    outdated_libraries_describe(&node->outdated_libraries, body))
 		return body;
 
 	craton__status__free_unpacked(body, NULL);

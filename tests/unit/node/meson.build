@@ -1,6 +1,6 @@
 unit_programs += { 'node': { 'needs': [cratond_dep, certificates_support_dep], 'files': [
   'access', 'applicant', 'arguments', 'client_table', 'sightings', 'command_audit', 'config', 'enrolment', 'founders', 'founding', 'gate', 'joining', 'meanings',
-  'former_state', 'membership', 'monitor', 'old_states', 'proof', 'resident_settings', 'setup', 'standalone', 'ticket',
+  'former_state', 'membership', 'monitor', 'old_states', 'outdated_libraries', 'proof', 'resident_settings', 'setup', 'standalone', 'ticket',
 ] } }
 foreach file : ['last_run', 'signals']
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [cratond_dep, cunit]),
