@@ -14,4 +14,7 @@ endforeach
 test('released: 6, standalone servers', find_program('standalone'), args: ['check', '6'], suite: ['released', 'standalone'], timeout: 900, priority: 50,
   depends: released_needs, env: released_env)
 
+replay_log = executable('replay-log', 'replay_log.c', include_directories: top, dependencies: [unoptimised, node_state_dep, raft_dep, store_dep])
+test('released: replay of the logs', find_program('replay'), suite: ['released', 'quick'], timeout: 300, depends: replay_log, env: released_env)
+
 subdir('interfaces')
