@@ -6,7 +6,9 @@ released_env = ['CRATON_BUILD=' + meson.project_build_root(), 'CRATON_SOFTHSM=' 
 foreach name, arguments : { '1': ['1'], '2': ['2'], '3': ['3'], '4': ['4'], '5': ['5'],
   '6': ['6', 'start'], '6, growth, recovery and its backup': ['6', 'others'],
   '1, new domain': ['1', 'domain'], '2, new domain': ['2', 'domain'], '3, new domain': ['3', 'domain'], '4, new domain': ['4', 'domain'],
-  '5, new domain': ['5', 'domain'], '6, new domain': ['6', 'domain'] }
+  '5, new domain': ['5', 'domain'], '6, new domain': ['6', 'domain'],
+  '1, dead member': ['1', 'dead'], '2, dead member': ['2', 'dead'], '3, dead member': ['3', 'dead'], '4, dead member': ['4', 'dead'],
+  '5, dead member': ['5', 'dead'], '6, dead member': ['6', 'dead'] }
   tier = 'start' in arguments ? ['quick'] : ['upgrade', 'integration']
   test('released: ' + name, find_program('check'), args: arguments, suite: ['released'] + tier, timeout: 900, priority: 50,
     depends: released_needs, env: released_env)
