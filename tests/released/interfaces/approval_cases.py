@@ -6,10 +6,11 @@ from cluster_cases import ADMIN, STATUS
 ALICE, BOB, ROOT = "--conf alice/admin.conf", "--conf bob-next/admin.conf", "--conf root.conf"
 
 
-def run_approvers_0_4_0(w):
+def run_approvers(w):
     for name in ("alice", "bob", "carol"):
         w.prepare(f"craton certificate issue admin:{name} --output {name} {ADMIN}")
         w.succeed(f"craton approver add {name} --certificate {name}/admin-{name}.pem --json {ADMIN}")
+    w.succeed(f"craton approver add alice --certificate alice/admin-alice.pem --if-missing --json {ADMIN}")
     w.fail(f"craton approver add dave --certificate secret {ADMIN}")
     w.succeed(f"craton approver remove carol --json {ADMIN}")
     w.fail(f"craton approver remove none {ADMIN}")
@@ -21,7 +22,7 @@ def run_approvers_0_4_0(w):
     w.succeed(f"craton approver list --json {ADMIN}")
 
 
-def run_votes_0_4_0(w):
+def run_votes(w):
     w.succeed(f"craton cluster set approvals-wait 12h --json {ADMIN}")
     w.succeed(f"craton cluster set approvals 2 --json {ADMIN}")
     w.succeed(f"craton cluster show --json {ADMIN}", "approvals are on")

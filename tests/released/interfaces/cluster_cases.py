@@ -1,4 +1,4 @@
-"""Cases of craton on a cluster of `craton dev`, in the order of their run. A function's name ends with the release that brought its commands."""
+"""Cases of craton on a cluster of `craton dev`, in the order of their run."""
 import glob
 import json
 import os
@@ -15,7 +15,7 @@ PINS = "--pin-file dev/slot.pin --so-pin-file dev/slot.so-pin"
 
 def run_usage(w):
     for line in ("craton --help", "craton -h", "craton help", "craton --version", "craton slot --help", "craton status -h",
-                 "cratond --help", "cratond -h", "cratond --version"):
+                 "cratond --help", "cratond -h", "cratond --version", "craton help --all", "craton help key", "cratond help", "cratond help --all"):
         w.succeed(line)
     for line in ("craton", "craton nothing", "craton slot", "craton slot nothing", "craton --nothing", "cratond", "cratond --nothing", "cratond -c"):
         w.fail(line)
@@ -31,7 +31,7 @@ def run_start(w):
     w.fail("craton dev start --dir dev --transport smoke")
     w.fail("craton dev status --dir dev", "no cluster")
     w.succeed("craton dev start --dir dev --nodes 3 --module {softhsm} --transport tls")
-    w.succeed(f"craton dev client web{w.json} --dir dev")
+    w.succeed("craton dev client web --json --dir dev")
     w.fail("craton dev client 'no name' --dir dev")
     w.await_output(STATUS).record()
     w.succeed(f"craton status {ADMIN}")
@@ -57,48 +57,48 @@ def run_slots(w):
     w.fail(f"craton slot access second --allow everyone {ADMIN}", "two slots have the label")
     w.fail(f"craton slot remove 3 {ADMIN}", "no terminal")
     w.succeed(f"craton slot remove 3 --yes {ADMIN}")
-    w.succeed(f"craton slot access second --allow everyone{w.json} {ADMIN}")
+    w.succeed(f"craton slot access second --allow everyone --json {ADMIN}")
     w.fail(f"craton slot access 2 --allow web {ADMIN}")
     w.fail(f"craton slot access 2 {ADMIN}")
     w.fail(f"craton slot access none --allow everyone {ADMIN}")
     w.fail(f"craton slot remove none --yes {ADMIN}")
-    w.succeed(f"craton slot remove second --yes{w.json} {ADMIN}")
+    w.succeed(f"craton slot remove second --yes --json {ADMIN}")
 
 
 def run_cluster(w):
     for setting in ("minority refuse", "minority serve", "reads linearizable", "reads session"):
-        w.succeed(f"craton cluster set {setting}{w.json} {ADMIN}")
+        w.succeed(f"craton cluster set {setting} --json {ADMIN}")
     w.succeed(f"craton cluster show {ADMIN}")
     w.succeed(f"craton cluster show --json {ADMIN}")
-    w.succeed(f"craton member set a draining{w.json} {ADMIN}")
+    w.succeed(f"craton member set a draining --json {ADMIN}")
     w.succeed(f"craton member set b standby {ADMIN}")
     w.await_output(STATUS, "standby").record(when="duties")
     w.succeed(f"craton member set a active {ADMIN}")
     w.succeed(f"craton member set b active {ADMIN}")
     w.succeed(f"craton snapshot {ADMIN}")
-    w.succeed(f"craton snapshot a{w.json} {ADMIN}")
-    w.await_output(f"craton transfer a{w.json} {ADMIN}").record()
+    w.succeed(f"craton snapshot a --json {ADMIN}")
+    w.await_output(f"craton transfer a --json {ADMIN}").record()
     for words in ("cluster set minority maybe", "cluster set nothing 1", "cluster set reads", "member set a asleep", "member set z active",
                   "snapshot z", "transfer z", "transfer"):
         w.fail(f"craton {words} {ADMIN}")
 
 
-def run_logins_0_2_0(w):
+def run_logins(w):
     for verb in ("unlock", "logout"):
         w.succeed(f"craton slot {verb} craton {ADMIN}")
         w.succeed(f"craton slot {verb} 1 --json {ADMIN}")
         w.fail(f"craton slot {verb} none {ADMIN}")
-    w.await_output(f"craton cluster upgrade{w.json} {ADMIN}").record()
+    w.await_output(f"craton cluster upgrade --json {ADMIN}").record()
 
 
-def run_diagnosis_0_2_0(w):
+def run_diagnosis(w):
     w.await_output("craton doctor --json --conf dev/craton.conf").record()
     w.succeed("craton doctor --login --pin-file dev/slot.pin --conf dev/craton.conf")
     w.fail("craton doctor --json --login --conf dev/craton.conf", "wrong PIN", env={"CRATON_PIN": "wrong-pin"})
     w.fail("craton doctor --json --conf none")
     w.succeed(f"craton debug debug.tar {ADMIN}")
     w.fail(f"craton debug debug.tar {ADMIN}", "the file exists")
-    w.succeed(f"craton debug debug.tar --force{w.json} {ADMIN}")
+    w.succeed(f"craton debug debug.tar --force --json {ADMIN}")
     with tarfile.open(w.folder + "/debug.tar") as archive:
         for entry in archive:
             if found := re.search(r"cluster/\w+\.json$", entry.name):
@@ -114,7 +114,7 @@ def restart_node(w, name, edit):
     w.prepare(f"craton dev start {name} --dir dev")
 
 
-def run_backups_0_2_0(w):
+def run_backups(w):
     w.prepare("pkcs11-tool --module {library} --login --pin env:PIN --keypairgen --key-type EC:prime256v1",
               env={"CRATON_CONF": "dev/craton.conf", "PIN": w.read("dev/slot.pin").strip()})
     w.await_output(f"craton member list --json {ADMIN}", r'("client_address":"[^"].*){3}').record()
@@ -124,6 +124,8 @@ def run_backups_0_2_0(w):
     w.succeed(f"craton backup save --folder output --keep 2 --json {ADMIN}")
     for words in ("", "--folder output --keep 0", "other --folder output", "none/backup"):
         w.fail(f"craton backup save {words} {ADMIN}")
+    w.succeed(f"craton cluster verify --json {ADMIN}")
+    w.await_output(STATUS, "verify_passed_ms", None).record(when="verified")
     w.succeed("craton backup verify backup")
     w.succeed("craton backup verify backup --json")
     with open(shutil.copy(w.folder + "/backup", w.folder + "/cut"), "r+") as file:
@@ -132,7 +134,7 @@ def run_backups_0_2_0(w):
     w.fail("craton backup verify none --json")
 
 
-def run_monitoring_0_2_0(w):
+def run_monitoring(w):
     port = w.reserve_port()
     restart_node(w, "c", lambda text: re.sub(r"node_generated = .*", "", text) + f"\n[http]\nlisten = 127.0.0.1:{port}\n")
     w.await_output(STATUS, '"needs_attention"').record(when="c makes no Edwards keys")
@@ -149,13 +151,12 @@ def run_monitoring_0_2_0(w):
     w.prepare(f"craton member set c active {ADMIN}")
 
 
-def run_growth_0_2_0(w):
+def run_growth(w):
     shutil.copy(w.folder + "/dev/admin.conf", w.folder + "/dev/three.conf")
-    w.succeed(f"craton dev add --dir dev{w.json}")
+    w.succeed("craton dev add --dir dev --json")
     w.await_output("craton status --json --conf dev/three.conf", r'"unnamed":\[\{').record(when="d is not named")
     w.prepare("craton dev kill d --dir dev")
-    w.await_output("craton status --json --conf dev/three.conf", r'"name":"d"[^{}]*"connected":false', None).record(
-        not w.release.has("0.3.0"), "d is not named, and down")
+    w.await_output("craton status --json --conf dev/three.conf", r'"name":"d"[^{}]*"connected":false', None).record(False, "d is not named, and down")
     w.prepare("craton dev start d --dir dev")
     w.succeed(f"craton member remove d --yes {ADMIN}")
     w.await_output(STATUS, '"removed":true', None).record(False, "d is removed")
@@ -165,35 +166,32 @@ def run_growth_0_2_0(w):
 
 def run_outage(w):
     w.fail("craton dev kill z --dir dev")
-    w.succeed(f"craton dev kill b --dir dev{w.json}")
+    w.succeed("craton dev kill b --dir dev --json")
     w.await_output(STATUS, '"reachable":false', None).record(False, "b is down")
     w.fail("craton dev status --dir dev --json", "b is down")
-    if "doctor" in w.release.commands["craton"]:
-        w.await_output("craton doctor --json --conf dev/craton.conf", '"usable":true', None).record(False, "b is down")
-    w.succeed(f"craton dev stop c --dir dev{w.json}")
+    w.await_output("craton doctor --json --conf dev/craton.conf", '"usable":true', None).record(False, "b is down")
+    w.succeed("craton dev stop c --dir dev --json")
     w.write("dev/hasty.conf", w.read("dev/admin.conf") + "\n[timeouts]\ncommand = 1s\n")
     w.fail("craton cluster set reads session --conf dev/hasty.conf", "no majority")
-    w.succeed(f"craton dev start c --dir dev{w.json}")
+    w.succeed("craton dev start c --dir dev --json")
     w.succeed("craton dev stop --dir dev")
     w.fail("craton dev destroy --dir output")
     for file in glob.glob(w.folder + "/dev/three.conf*") + glob.glob(w.folder + "/dev/hasty.conf*"):
         os.remove(file)
-    w.succeed(f"craton dev destroy --dir dev{w.json}")
+    w.succeed("craton dev destroy --dir dev --json")
 
 
-def run_dev_tokens_0_3_0(w):
+def run_dev_tokens(w):
     w.succeed("craton dev start --dir dev --nodes 1 --token softhsm")
     w.succeed("craton dev add --dir dev --token softhsm")
-    refused = w.start("craton dev add --dir dev --module {softhsm}")
-    refused.record(False, "only NSS has a choice of modules")
-    w.covered |= refused.list_items()
+    w.decline("craton dev add --dir dev --module {softhsm}", "only NSS has a choice of modules")
     w.fail("craton dev add --dir dev --token nothing")
     w.prepare("craton dev destroy --dir dev")
 
 
-def run_dev_witness_0_4_0(w):
-    """The chapters of 0.4.0 that follow use the second cluster."""
-    w.succeed("craton dev start --dir dev --nodes 2 --witness --json")
+def run_dev_witness(w):
+    """The chapters up to the next `dev start` use the second cluster."""
+    w.succeed("craton dev start --dir dev --nodes 2 --witness --no-copying --json")
     w.prepare("craton dev destroy --dir dev")
 
     w.succeed("craton dev start --dir dev --nodes 2 --transport tls --kmip --json")

@@ -16,8 +16,6 @@ def read_section(page, title):
 
 def list_written_fields(sources):
     parts = ["tools/cli", "tools/admin", "common/status", "tools/commands", "tools/kmip"]
-    if not os.path.isdir(f"{sources}/tools"):  # up to release 0.4.0
-        parts = ["cli", "client", "status", "node/commands", "kmip"]
     files = [file for part in parts for file in glob.glob(f"{sources}/{part}/**/*.c", recursive=True)]
     return {"JSON field " + name for file in files for name in re.findall(r'json_put\w*\(\s*\w+,\s+"(\w+)"', read_file(file))}
 
@@ -25,25 +23,18 @@ def list_written_fields(sources):
 class Release:
     def __init__(self, version, sources):
         self.version, self.sources, self.build = version, sources, sources + "/build"
-        self.commands = {"craton": self.list_commands("craton"), "cratond": self.list_cratond_commands()}
-        if self.has("0.4.0"):
-            self.commands["craton-kmip"] = self.list_commands("craton-kmip")
+        self.commands = {program: self.list_commands(program) for program in ("craton", "cratond", "craton-kmip")}
 
     def read_help(self, program, *words):
         return subprocess.run([f"{self.build}/{program}", *words, "--help"], check=True, capture_output=True, text=True).stdout
 
     def read_manual(self, name):
-        folder = next(folder for folder in ("packaging/man", "man", "docs") if os.path.isdir(f"{self.sources}/{folder}"))
-        return read_file(self.sources, folder, name)
-
-    def has(self, version):
-        """Whether this release is that one, or a later one."""
-        return [*map(int, self.version.split("."))] >= [*map(int, version.split("."))]
+        return read_file(self.sources, "packaging/man", name)
 
     def list_commands(self, program):
         """Each command with its options. The command "" of cratond runs the node."""
         listing = self.read_help(program)
-        if "help --all" in listing:    # after 0.5.0, --help alone is an overview
+        if "help --all" in listing:    # --help alone is an overview
             listing = self.read_help(program, "--all")
         names = [re.match(r"[a-z-]+( [a-z-]+)?", line[2:24])[0] for line in listing.splitlines() if re.match(r"  [a-z]", line)]
         commands = {name: set(re.findall(r"^  (--[a-z-]+)", self.read_help(program, *name.split()), re.M)) for name in names}
@@ -51,38 +42,13 @@ class Release:
             return commands
         return {"": {"-c", "--config", "--check"}} | {name: options - {"--config", "--help"} for name, options in commands.items()}
 
-    def list_cratond_commands(self):
-        """Before 0.3.0 from the man page, since --help does not assign all options."""
-        if self.has("0.3.0"):
-            return self.list_commands("cratond")
-        commands = {}
-        for form in read_section(self.read_manual("cratond.8"), "SYNOPSIS").split(".Nm\n")[1:]:
-            words = re.search(r"^\.Cm (domain |)([a-z |]+?)( Ar .*)?$", form, re.M)
-            options = re.findall(r"(?:Fl|\|) (-[a-z-]+)", form)
-            for name in [words[1] + verb for verb in words[2].split(" | ")] if words else [""]:
-                commands.setdefault(name, set()).update("-" + option for option in options)
-        commands[""] |= {"-c", "--config"}
-        unassigned = set(re.findall(r"--[a-z-]+", self.read_help("cratond"))) - set().union(*commands.values())
-        assert not unassigned, f"cratond --help has options that the man page lacks: {unassigned}"
-        return commands
-
     def list_exit_codes(self):
         pages = {"craton": "craton.1", "craton-kmip": "craton-kmip.8"}
-        return ({f"{program} exits with {code}" for program in pages.keys() & self.commands
+        return ({f"{program} exits with {code}" for program in pages
                  for code in re.findall(r"\b\d+\b", read_section(self.read_manual(pages[program]), "EXIT STATUS"))} |
                 {"cratond exits with " + code for code in re.findall(r"^\.It (\d+)$", read_section(self.read_manual("cratond.8"), "EXIT STATUS"), re.M)})
 
-    def list_json_fields(self):
-        """The status page's own data is left out: its format may change."""
-        if self.has("0.3.0"):
-            return list_written_fields(self.sources)
-        files = glob.glob(self.sources + "/cli/**/*.c", recursive=True) + glob.glob(self.sources + "/node/**/domain_check.c", recursive=True)
-        pattern = r'json_(?:member|number)\(\w+, (?:"[{,]*"|\w+|\w+ \? "[{,]*" : "[{,]*"), "(\w+)"|\\"(\w+)\\":|(?:print_text\(out, |write_names\()"(\w+)"'
-        return {"JSON field " + "".join(found) for file in files for found in re.findall(pattern, read_file(file))}
-
     def list_metrics(self):
-        if self.version == "0.1.0":
-            return set()
         pages = "".join(read_file(page) for page in glob.glob(self.sources + "/docs/monitoring*.md"))
         rows = re.findall(r"^\| (?:[\w ]+ \| )?(`craton_.*?) \|", pages, re.M)
         return {"metric " + name for row in rows for name in re.findall(r"`(craton_\w+)", row)}
@@ -90,11 +56,10 @@ class Release:
     def list_settings(self):
         """The man pages are a second source, beside the tables from which setting_cases.py takes its cases."""
         pages = {file: self.read_manual(file + ".5") for file in ("craton.conf", "cratond.conf")}
-        if "craton-kmip" in self.commands:
-            pages["kmip.conf"] = read_section(self.read_manual("craton-kmip.8"), "SETTINGS")
+        pages["kmip.conf"] = read_section(self.read_manual("craton-kmip.8"), "SETTINGS")
         return {f"{file} {key}" for file, page in pages.items() for key in re.findall(r"^\.It Cm (\w+)", page, re.M)}
 
     def list_items(self):
         commands = {" ".join(filter(None, (program, name, option))) for program, table in self.commands.items()
                     for name, options in table.items() for option in options | {""}}
-        return commands | self.list_exit_codes() | self.list_json_fields() | self.list_metrics() | self.list_settings()
+        return commands | self.list_exit_codes() | list_written_fields(self.sources) | self.list_metrics() | self.list_settings()

@@ -36,7 +36,7 @@ def make_host(w, name, is_founder=True):
     w.write(name + ".conf", w.read(name + ".conf").replace("[node]\n", node) +
             f"[raft]\nlisten = {address}\nsecret_file = dev/a/cluster.secret\n[listen]\nunix = {name}/socket\n"
             f"[tls]\nauthority = dev/authority/certificate.pem\ncertificate = {name}/node.pem\nkey = {name}/key.pem\n" +
-            (f"[founder {name}]\nid = 1\naddress = {address}\n" if is_founder else "") + ("" if w.release.version == "0.1.0" else "[http]\nlisten = off\n"))
+            (f"[founder {name}]\nid = 1\naddress = {address}\n" if is_founder else "") + "[http]\nlisten = off\n")
     w.write(name + "-admin.conf", f"[member {name}]\naddress = unix:{w.folder}/{name}/socket\n")
 
 
@@ -90,7 +90,7 @@ def run_domain(w):
     carry_keys(w, f"cratond -c y.conf domain enroll {SO_PIN}", f"cratond -c x.conf domain admit {SO_PIN}")
     w.fail(f"cratond -c y.conf domain enroll {SO_PIN}", "again")
     make_host(w, "z")
-    w.succeed(f"cratond -c z.conf domain create{w.json}", "CRATON_SO_PIN", env={"CRATON_SO_PIN": w.read("dev/a/token.so-pin").strip()})
+    w.succeed("cratond -c z.conf domain create --json", "CRATON_SO_PIN", env={"CRATON_SO_PIN": w.read("dev/a/token.so-pin").strip()})
     edit_settings(w, "z", "absent", "token=z", "token=absent")
     w.fail("cratond -c absent.conf domain show")
 
@@ -123,7 +123,7 @@ def run_faults(w):
     w.start("craton cluster set reads linearizable --conf z-admin.conf")
     w.await_true("z ends or says why it goes on", lambda: node.process.poll() is not None or "consensus suspended" in node.read(".err"))
     node.process.terminate()
-    node.record(w.release.has("0.3.0"), "a write fails")
+    node.record(when="a write fails")
 
     node = start_node(w, "x", wrapper=ignoring)
     resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (8192, resource.RLIM_INFINITY))
@@ -144,27 +144,26 @@ def call_token(w, name, words):
               env={"SOFTHSM2_CONF": name + "/softhsm2.conf"})
 
 
-def run_tokens_0_2_0(w):
+def run_tokens(w):
     for name in ("plain", "adopted"):
         make_token(w, name)
     w.succeed(f"cratond -c plain.conf domain check --json {SO_PIN}")
     w.fail("cratond -c absent.conf domain check")
-    if w.release.has("0.3.0"):
-        w.succeed("cratond -c plain.conf domain check --report report.txt")
+    w.succeed("cratond -c plain.conf domain check --report report.txt")
     w.fail(f"cratond -c plain.conf domain renew {SO_PIN}")
     w.fail("cratond -c plain.conf domain create --level adopted")
     w.succeed("cratond -c plain.conf domain create --level user")
-    w.succeed(f"cratond -c plain.conf domain renew --level user{w.json}")
+    w.succeed("cratond -c plain.conf domain renew --level user --json")
     for half in ("privkey", "pubkey"):
         call_token(w, "y", f"--delete-object --type {half} --label 'craton domain pair'")
     w.succeed(f"cratond -c y.conf domain renew {SO_PIN}")
     w.fail("cratond -c adopted.conf domain adopt", "no keys")
     for label, kind in (("closed", "AES:32 --usage-wrap"), ("open", "AES:32 --usage-wrap"), ("mac", "GENERIC:32 --usage-sign")):
         call_token(w, "adopted", f"--keygen --sensitive --private --label craton-adopted-{label} --key-type {kind}")
-    w.succeed(f"cratond -c adopted.conf domain adopt{w.json}")
+    w.succeed("cratond -c adopted.conf domain adopt --json")
 
 
-def run_spares_0_2_0(w):
+def run_spares(w):
     for name in ("safe-1", "safe-2", "safe-3"):
         make_token(w, name)
     w.succeed("cratond -c safe-1.conf domain enroll --level user --from dev/a/cratond.conf --from-so-pin-file dev/a/token.so-pin --accept-level user")
@@ -172,19 +171,19 @@ def run_spares_0_2_0(w):
     carry_keys(w, "cratond -c safe-3.conf domain enroll --level user",
                f"cratond -c dev/a/cratond.conf domain admit --fingerprint {{fingerprint}} --accept-level user {SO_PIN}")
     w.fail(f"craton spare admit {SPONSOR}", "no request")
-    w.succeed(f"craton spare add safe-4{w.json} --label safe --serial 123 {ADMIN}")
+    w.succeed(f"craton spare add safe-4 --json --label safe --serial 123 {ADMIN}")
     w.fail(f"craton spare add safe-5 {ADMIN}")
     w.succeed(f"craton spare list {ADMIN}")
     w.succeed(f"craton spare list --json {ADMIN}")
     w.await_output(STATUS, "safe-4").record(when="spare tokens")
-    w.succeed(f"craton spare remove safe-4{w.json} {ADMIN}")
+    w.succeed(f"craton spare remove safe-4 --json {ADMIN}")
     w.fail(f"craton spare remove none {ADMIN}")
-    w.succeed(f"cratond -c safe-1.conf domain show backup{w.json}")
+    w.succeed("cratond -c safe-1.conf domain show backup --json")
     w.fail("cratond -c safe-1.conf domain show cut")
     w.fail("cratond -c plain.conf domain show backup", "another domain")
 
 
-def run_members_0_2_0(w):
+def run_members(w):
     make_host(w, "e", is_founder=False)
     w.fail("cratond -c e.conf", "it has not joined")
     join = w.start(f"cratond -c e.conf join --level user {SO_PIN}")
@@ -204,7 +203,7 @@ def run_members_0_2_0(w):
     settings = w.read("e.conf")
     make_token(w, "e")
     w.write("e.conf", settings)
-    applicant = w.start("cratond -c e.conf domain enroll --level user" + (" --wait" if w.release.has("0.3.0") else ""), stdin=subprocess.PIPE)
+    applicant = w.start("cratond -c e.conf domain enroll --level user --wait", stdin=subprocess.PIPE)
     w.names["fingerprint"] = applicant.await_text(FINGERPRINT)[0]
     w.succeed(f"craton member admit e --fingerprint {{fingerprint}} --json {SPONSOR}")
     applicant.record()
@@ -213,7 +212,7 @@ def run_members_0_2_0(w):
     w.succeed(f"craton member remove e --yes --json {ADMIN}")
 
 
-def run_disasters_0_2_0(w):
+def run_disasters(w):
     w.fail("cratond -c e.conf recover --yes", "the cluster runs")
     w.fail("cratond -c e.conf restore backup --yes", "the state folder is not empty")
     w.fail("cratond -c z.conf recover", "no terminal")
@@ -227,20 +226,19 @@ def run_disasters_0_2_0(w):
         w.fail("cratond -c z.conf " + words)
     w.succeed("cratond -c z.conf restore z.backup --address {z} --yes")
     shutil.rmtree(w.folder + "/z/state")
-    w.succeed(f"cratond -c z.conf restore z.backup --copy --yes{w.json}")
-    w.start("cratond -c z.conf recover --copy --yes").record(not w.release.has("0.3.0"))
-    if w.release.has("0.3.0"):
-        shutil.rmtree(w.folder + "/z/state")
-        w.succeed("cratond -c z.conf restore z.backup --end-logins --yes")
+    w.succeed("cratond -c z.conf restore z.backup --copy --yes --json")
+    w.fail("cratond -c z.conf recover --copy --yes")
+    shutil.rmtree(w.folder + "/z/state")
+    w.succeed("cratond -c z.conf restore z.backup --end-logins --yes")
 
 
-def run_spare_creation_0_4_0(w):
+def run_spare_creation(w):
     pins = f"--pin-file dev/a/token.pin {SO_PIN}"
     sponsor = f"--through a --from-pin-file dev/a/token.pin --from-so-pin-file dev/a/token.so-pin {ADMIN}"
     for name in ("safe-8", "safe-9", "safe-10"):
         make_token(w, name)
 
-    w.succeed(f"craton spare create safe-7 --dir spares --softhsm --json {pins} {sponsor}")
+    w.succeed(f"craton spare create safe-7 --dir spares --softhsm --no-copying --json {pins} {sponsor}")
     w.succeed("craton spare create safe-8 --dir spares --module {softhsm} --token safe-8 --environment SOFTHSM2_CONF={here}/safe-8/softhsm2.conf "
               f"--set sessions=4 --level user --accept-level user --json {pins} {sponsor}")
     w.fail(f"craton spare create 'no name' --dir spares --softhsm {pins} {sponsor}")
@@ -251,12 +249,12 @@ def run_spare_creation_0_4_0(w):
                f"cratond -c spares/safe-7/cratond.conf domain admit --fingerprint {{fingerprint}} {pins}")
 
 
-def run_replacement_0_5_0(w):
+def run_replacement(w):
     for verb in ("add", "replace"):
         make_host(w, "n", is_founder=False)
         join = w.start(f"cratond -c n.conf join --level user {SO_PIN}")
         w.names["fingerprint"] = join.await_text(FINGERPRINT)[0]
-        w.succeed(f"craton member {verb} n --address {{n}} --learner --fingerprint {{fingerprint}} --json {SPONSOR}")
+        w.succeed(f"craton member {verb} n --address {{n}} --learner --fingerprint {{fingerprint}} --timeout 5m --json {SPONSOR}")
         pid = int(join.await_text(r"as process (\d+) ")[1])
         w.detached.append(pid)
         join.record(when="member " + verb)

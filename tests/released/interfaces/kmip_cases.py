@@ -11,10 +11,10 @@ from setting_cases import compare_table
 VAULT = "--json --conf vault/kmip.conf"
 
 
-def run_commands_0_4_0(w):
+def run_commands(w):
     env = {"CRATON_CONF": w.folder + "/dev/craton.conf", "CRATON_PIN": w.read("dev/slot.pin").strip()}
     w.names["kmip_port"] = w.reserve_port()
-    for words in ("--help", "serve --help", "init --help", "create --help"):
+    for words in ("--help", "help", "help --all", "serve --help", "init --help", "create --help"):
         w.succeed("craton-kmip " + words)
     for words in ("nothing", "--nothing", "create", "serve", "init --keys nothing"):
         w.fail(f"craton-kmip {words} --conf none/kmip.conf")
@@ -36,12 +36,12 @@ def run_commands_0_4_0(w):
         stop_node(server, "SIGTERM")
 
 
-def run_settings_0_4_0(w):
+def run_settings(w):
     numbers = itertools.count()
 
     def create_keys(names):
         return [w.start(f"craton-kmip create key-{next(numbers)} -c {name}").wait() for name in names]
-    compare_table(w, "kmip.conf", w.read("kmip.conf"), create_keys, "tools/kmip/settings.c", "kmip/settings.c")
+    compare_table(w, "kmip.conf", w.read("kmip.conf"), create_keys, "tools/kmip/settings.c")
 
 
 def read_fingerprint(w, file):
@@ -57,7 +57,7 @@ def init_server(w, name, options):
     w.succeed(f"craton-kmip init --listen 127.0.0.1:{{{name}_port}} --client db --user root {options} --json -c {name}/kmip.conf", env=env)
 
 
-def run_clients_0_5_0(w):
+def run_clients(w):
     init_server(w, "vault", "--group shop --key-type rsa --cipher-suites legacy")
     w.succeed(f"craton-kmip renew --name localhost --key-type rsa {VAULT}")
     w.succeed(f"craton-kmip client add mail --group post --user root --key-type rsa {VAULT}")
@@ -73,7 +73,7 @@ def run_clients_0_5_0(w):
     w.fail(f"craton-kmip client remove none {VAULT}")
 
 
-def run_objects_0_5_0(w):
+def run_objects(w):
     w.names["unique_id"] = w.prepare("craton-kmip create shared -c vault/kmip.conf").strip()
     w.succeed(f"craton-kmip create kept --group later --force {VAULT}")
     w.succeed(f"craton-kmip list --ungrouped {VAULT}")
@@ -89,7 +89,7 @@ def run_objects_0_5_0(w):
     w.succeed(f"craton-kmip destroy {{unique_id}} --by-id --yes {VAULT}")
 
 
-def run_import_0_5_0(w):
+def run_import(w):
     init_server(w, "heir", "--keys closed")
     server = w.start("craton-kmip serve -c vault/kmip.conf")
     server.await_text("listening")
@@ -99,7 +99,8 @@ def run_import_0_5_0(w):
     w.succeed(copy + " --keys closed --authority vault/server.pem --server-name localhost --old-tls --timeout 60s --dry-run")
     w.fail(copy + " --keys closed --authority escrow.pem")
     w.succeed(copy + " --keys closed --fingerprint {fingerprint} --count 1 --group later --force --passphrase-file passphrase "
-              "--username db --password-file passphrase")
+              "--username db --password-file passphrase --yes")
+    w.succeed(copy + " --keys closed --fingerprint {fingerprint} --skip-destroyed --dry-run")
     w.fail(copy + " --keys closed --fingerprint {fingerprint} none")
     stop_node(server, "after an import")
     w.succeed(f"craton audit --kmip-client db {ADMIN}")

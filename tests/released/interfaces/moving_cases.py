@@ -4,27 +4,32 @@ from host_cases import SO_PIN, call_token, make_token
 from key_cases import NEW_KEY, SLOT
 
 
-def run_token_import_0_5_0(w):
+def run_token_import(w):
     env = {"SOFTHSM2_CONF": "whole/softhsm2.conf"}
     move = f"craton key import --all --from-module {{softhsm}} --from-token whole --from-pin-file dev/a/token.pin --json {SLOT}"
     make_token(w, "whole")
     call_token(w, "whole", "--keygen --key-type AES:32 --sensitive --extractable --label movable")
     w.succeed(move + " --dry-run", env=env)
-    w.succeed(move + " --not-extractable", env=env)
+    w.succeed(move + " --not-extractable --yes", env=env)
+    w.succeed(move + " --not-extractable --skip-destroyed", env=env)
+    w.decline(move + " --from-init-arguments text", "SoftHSM takes no arguments", env=env)
 
     call_token(w, "whole", "--keygen --key-type AES:32 --sensitive --label fixed")
     w.succeed(move + " --dry-run", "a key stays", env=env)
     w.fail(move, "a key stays", env=env)
 
 
-def run_export_0_5_0(w):
+def run_export(w):
     w.succeed(f"craton key create leaving --extractable --json {SLOT}")
     w.succeed(f"craton key export leaving --for escrow.pem --json {SLOT}")
     w.succeed(f"craton key export leaving --version 1 --for escrow.pem --output leaving.bin --oaep-hash sha256 --oaep-on-host --json {SLOT}")
+    w.succeed(f"craton key export leaving --for escrow.pem --format rsa-oaep --output leaving.oaep --json {SLOT}")
     w.fail(f"craton key export movable --for escrow.pem {SLOT}", "it is not extractable")
     w.fail(f"craton key export leaving {SLOT}")
     w.succeed(f"craton key export leaving --to-module {{softhsm}} --to-token whole --to-pin-file dev/a/token.pin --force --json {SLOT}",
               env={"SOFTHSM2_CONF": "whole/softhsm2.conf"})
+    w.decline(f"craton key export leaving --to-module {{softhsm}} --to-init-arguments text --to-pin-file dev/a/token.pin {SLOT}",
+              "SoftHSM takes no arguments", env={"SOFTHSM2_CONF": "whole/softhsm2.conf"})
 
     w.prepare(f"craton slot create --label far --allow none --software-keys allow {PINS} {ADMIN}")
     w.prepare(f"craton client add far --slot far --output far {ADMIN}")
@@ -33,7 +38,7 @@ def run_export_0_5_0(w):
     w.succeed(f"craton key import coming --from-module {{library}} --from-config far/craton.conf --from-pin-file dev/slot.pin --json {SLOT}")
 
 
-def run_extraction_0_5_0(w):
+def run_extraction(w):
     pin = "--pin-file dev/a/token.pin"
     for name in ("exit-1", "exit-2"):
         w.prepare(f"craton spare create {name} --dir spares --softhsm {pin} {SO_PIN} --from-so-pin-file dev/a/token.so-pin {ADMIN}")
@@ -46,7 +51,7 @@ def run_extraction_0_5_0(w):
     w.fail(f"{extract} --slot craton --yes -c spares/exit-2/cratond.conf", "a key is resident")
 
 
-def run_client_install_0_5_0(w):
+def run_client_install(w):
     w.prepare(f"craton client add shop --slot craton --output shop.tar {ADMIN}")
     w.succeed("craton client install shop.tar --folder shop --user root --server --json")
     w.succeed("craton client install shop.tar --folder shop --replace --force --json")

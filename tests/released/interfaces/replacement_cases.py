@@ -8,6 +8,7 @@ from key_cases import NEW_KEY
 from setup_cases import await_code, end_node, find_node, join_node, place_node
 
 ADMIN = "--conf plant/admin.conf"
+SECOND_TOKEN_OPTIONS = "--no-copying --resident-check-interval 30s --allow-usb 1050:0030"
 FOUNDER = "-c nodes/f/cratond.conf"
 SPARE = f"craton spare create kept --dir spares --softhsm --pin-file dev/a/token.pin {SO_PIN} --from-so-pin-file nodes/f/token.so-pin --json {ADMIN}"
 
@@ -18,10 +19,14 @@ def give_second_token(w, name):
             f"--resident-environment SOFTHSM2_CONF={{here}}/{name}/softhsm2.conf")
 
 
-def run_setup_0_5_0(w):
-    w.succeed(f"cratond init {place_node(w, 'f')} {give_second_token(w, 'f')} --authority plant --json")
+def run_setup(w):
+    w.succeed(f"cratond init {place_node(w, 'f')} {give_second_token(w, 'f')} {SECOND_TOKEN_OPTIONS} --authority plant --json")
     w.detached.append(find_node(w, "f"))
-    join_node(w, "g", f"{place_node(w, 'g')} {give_second_token(w, 'g')}", ADMIN)
+    join_node(w, "g", f"{place_node(w, 'g')} {give_second_token(w, 'g')} {SECOND_TOKEN_OPTIONS}", ADMIN)
+    for command in ("init", "join"):
+        second_token = give_second_token(w, "h").replace("--resident-pin-file dev/a/token.pin", "--resident-no-pin")
+        w.decline(f"cratond {command} {place_node(w, 'h')} {second_token}" + " --authority depot" * (command == "init"), "the second token has a PIN")
+        shutil.rmtree(w.folder + "/nodes/h", ignore_errors=True)
     w.succeed(f"craton certificate renew --due --strict --json {ADMIN}")
 
     shutil.copytree(w.folder + "/plant", w.folder + "/sealed")
@@ -41,7 +46,7 @@ def replace_member(w, admission, options=""):
     w.detached.append(find_node(w, "g"))
 
 
-def run_member_replacement_0_5_0(w):
+def run_member_replacement(w):
     w.fail(f"craton member replace g --yes {ADMIN}", "it still answers")
     w.fail(f"craton member replace none --yes {ADMIN}")
 
@@ -52,7 +57,7 @@ def run_member_replacement_0_5_0(w):
     replace_member(w, "--lifetime 30d")
 
 
-def run_domain_replacement_0_5_0(w):
+def run_domain_replacement(w):
     for label in ("known", "forgotten"):
         w.prepare(f"craton slot create --label {label} --allow none {PINS} {ADMIN}")
     w.write("pins.conf", "[slot known]\nuser_pin_file = dev/slot.pin\nnew_so_pin_file = new.pin\n")
@@ -73,12 +78,16 @@ def run_domain_replacement_0_5_0(w):
     w.succeed(enroll + " --new-domain --domain {domain}")
 
 
-def run_new_domain_0_5_0(w):
+def run_new_domain(w):
     w.write("f-admin.conf", f"[member f]\naddress = unix:{w.folder}/nodes/f/socket\n")
     node = start_node(w, "f", "cratond " + FOUNDER)
     w.await_output("craton status --json --conf f-admin.conf", '"needs_enrolment":true').record(when="new domain keys")
     w.succeed(f"craton slot list --json {ADMIN}", "PINs are pending")
     w.succeed(SPARE + " --new-domain")
+    w.prepare(f"craton spare add lent --label lent --serial 1 {ADMIN}")
+    w.succeed(f"craton spare passed lent --serial 1 --domain {{domain}} --json {ADMIN}")
+    w.fail(f"craton spare passed lent --serial 1 --domain {{old_domain}} {ADMIN}")
+    w.prepare(f"craton spare remove lent {ADMIN}")
     join_node(w, "g", "--dir nodes --name g --again --new-domain", f"--json {ADMIN}")
 
     w.fail(f"cratond domain retire --yes {FOUNDER}", "no backup")

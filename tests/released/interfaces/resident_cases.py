@@ -8,8 +8,8 @@ from world import describe_metrics
 NODE = "-c dev/a/cratond.conf"
 
 
-def run_dev_resident_0_5_0(w):
-    """The chapters of 0.5.0 that follow use this cluster."""
+def run_dev_resident(w):
+    """The chapters that follow use this cluster."""
     w.prepare("craton dev destroy --dir dev")
     w.fail("craton dev start --dir dev --resident nothing")
     w.succeed("craton dev start --dir dev --nodes 1 --transport tls --resident softhsm --json")
@@ -29,7 +29,7 @@ def run_dev_resident_0_5_0(w):
     w.succeed(f"craton member set a active --yes {ADMIN}")
 
 
-def run_offers_0_5_0(w):
+def run_offers(w):
     slot = w.succeed(f"craton slot create --label owned --allow everyone --software-keys refuse --json {PINS} {ADMIN}")
     w.names["serial"] = json.loads(slot)["serial"]
     w.succeed(f"cratond offer pkcs11:object=demo --slot owned --serial {{serial}} --yes --json {NODE}")

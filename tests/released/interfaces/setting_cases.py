@@ -18,6 +18,7 @@ SAMPLES = {"token init_arguments": ["configdir='sql:/none'"], "token wrap_mechan
            "listen unix_mode": ["0600", "0666"], "listen users": ["root, @root"], "listen tls": ["127.0.0.1:{port}", "localhost:{port}"],
            "listen advertise": ["localhost:{port}"], "http listen": ["{port}", "127.0.0.1:{port}"], "slot label": ["two words"],
            "token entry_point": ["C_GetFunctionList"], "slot conf": ["dev/craton.conf"], "slot module": ["{library}"], "slot pin_file": ["dev/slot.pin"],
+           "node host": ["rack-1", "independent"], "token device": ["luna-1", "independent"], "resident device": ["luna-1", "independent"],
            "resident entry_point": ["C_GetFunctionList"], "resident init_arguments": ["configdir='sql:/none'"]}
 SECOND_TOKEN = """
 [resident]
@@ -47,9 +48,9 @@ def expand_row(match):
     return "{ " + match[1] + "," + preset
 
 
-def read_table(sources, *candidates):
+def read_table(sources, table):
     """The fields of each row, by section and key."""
-    text = read_file(next(path for name in candidates if os.path.exists(path := f"{sources}/{name}")))
+    text = read_file(sources, table)
     text = " ".join(text.split())
     text = re.sub(r'ROW\(("\w+", "\w+", \w+), \w+, (?:NULL|("[^"]*")),', expand_row, text)
     rows = {}
@@ -67,10 +68,10 @@ def list_values(section, key, row, written):
     return sorted(set(filter(None, values)))
 
 
-def compare_table(w, file, base, judge, *candidates):
+def compare_table(w, file, base, judge, table):
     """`judge` takes the names of files, and returns a code for each. A value that the release refuses may be accepted later."""
-    own_rows = read_table(w.release.sources if w.is_reference else SOURCES, *candidates)
-    for (section, key), row in read_table(w.release.sources, *candidates).items():
+    own_rows = read_table(w.release.sources if w.is_reference else SOURCES, table)
+    for (section, key), row in read_table(w.release.sources, table).items():
         settings, title = configparser.ConfigParser(interpolation=None), SECTIONS.get(section, section)
         settings.read_string(base + FURTHER_TEXTS.get(section, "").format(**w.names))
         w.names["written"] = settings.get(title, key, fallback=None)
@@ -97,11 +98,11 @@ def run_settings(w):
     w.names["port"] = w.reserve_port()
     base = w.read("s.conf").replace("[listen]\n", f"[listen]\ntls = 127.0.0.1:{w.reserve_port()}\n")
     compare_table(w, "cratond.conf", base, lambda names: [w.start(f"cratond -c {name} --check").wait() for name in names],
-                  "node/config/config.c", "node/config.c")
+                  "node/config/config.c")
 
     def initialize(names):
         return [int(code) for code in w.prepare(f"{sys.executable} -IS initialize.py {{library}} {' '.join(names)}").split()]
     w.write("initialize.py", INITIALIZE)
     base = w.read("s-admin.conf").replace("member s", "member a")
     base += "[tls]\nauthority = dev/authority/certificate.pem\ncertificate = dev/certificates/client.pem\nkey = dev/certificates/client.key\n"
-    compare_table(w, "craton.conf", base, initialize, "common/wire/client_config.c", "wire/client_config.c")
+    compare_table(w, "craton.conf", base, initialize, "common/wire/client_config.c")

@@ -58,10 +58,10 @@ def join_node(w, name, options, admission):
     w.detached.append(find_node(w, name))
 
 
-def run_setup_0_3_0(w):
+def run_setup(w):
     first = f"{place_node(w, 'p')} --softhsm --authority home --admin alice --keep-destroyed 7d"
     w.fail("cratond init --dir nodes --name 'no name' --softhsm")
-    w.succeed(f"cratond init {first}{w.json}")
+    w.succeed(f"cratond init {first} --json")
     w.detached.append(find_node(w, "p"))
     second = f"{place_node(w, 'q')} --softhsm"
     join_node(w, "q", second, AUTHORITY)
@@ -70,34 +70,34 @@ def run_setup_0_3_0(w):
     join_node(w, "q", second + " --again", ADMIN)
 
 
-def run_renewal_0_3_0(w):
-    w.await_output(f"craton certificate renew --days 30{w.json} --force {AUTHORITY}").record()
+def run_renewal(w):
+    w.await_output(f"craton certificate renew --days 30 --json --force {AUTHORITY}").record()
     w.succeed(f"craton certificate renew q --output requests {ADMIN}")
     w.prepare("openssl x509 -req -in requests/node-q.csr -CA home/authority.pem -CAkey home/authority.key -copy_extensions copy -out requests/node-q.pem")
     w.succeed(f"craton certificate renew q --install requests {ADMIN}")
     w.write("q.csr", w.succeed("cratond -c nodes/q/cratond.conf certificate request"))
     w.prepare(f"craton certificate issue node:q --csr q.csr --output renewed.pem {ADMIN}")
     w.fail("cratond -c nodes/q/cratond.conf certificate install escrow.pem")
-    w.succeed(f"cratond -c nodes/q/cratond.conf certificate install renewed.pem{w.json}")
+    w.succeed("cratond -c nodes/q/cratond.conf certificate install renewed.pem --json")
     w.names["pid"] = find_node(w, "q")
-    w.succeed("cratond -c nodes/q/cratond.conf reload {pid}" + w.json)
-    w.succeed(f"craton authority add{w.json} {AUTHORITY}")
+    w.succeed("cratond -c nodes/q/cratond.conf reload {pid} --json")
+    w.succeed(f"craton authority add --json {AUTHORITY}")
     w.fail(f"craton authority remove {ADMIN}", "the nodes have not been renewed")
     w.prepare(f"craton certificate renew {ADMIN}")
-    w.succeed(f"craton authority remove --force{w.json} {AUTHORITY}")
+    w.succeed(f"craton authority remove --force --json {AUTHORITY}")
     w.succeed(f"craton member move q --address {{q}} --force {ADMIN}")
     for name in "qp":
         end_node(w, name)
-    w.succeed(f"cratond -c nodes/p/cratond.conf pin --new-pin-file new.pin{w.json}")
-    w.succeed(f"cratond -c nodes/p/cratond.conf recover --end-logins --yes{w.json}")
+    w.succeed("cratond -c nodes/p/cratond.conf pin --new-pin-file new.pin --json")
+    w.succeed("cratond -c nodes/p/cratond.conf recover --end-logins --yes --json")
     w.fail("cratond -c nodes/p/cratond.conf found --yes", "the state folder is not empty")
     shutil.rmtree(w.folder + "/nodes/p/state")
-    w.succeed(f"cratond -c nodes/p/cratond.conf found --yes{w.json}")
+    w.succeed("cratond -c nodes/p/cratond.conf found --yes --json")
     for shell in ("bash", "zsh", "fish"):
         w.succeed("cratond completion " + shell)
 
 
-def run_company_setup_0_3_0(w):
+def run_company_setup(w):
     w.prepare(f"openssl req -x509 {NEW_KEY} -subj /CN=company -days 90 -keyout company.key -out company.pem")
     for name, identity in (("r", "node:r"), ("t", "node:t"), ("bob", "admin:bob")):
         sign_by_company(w, name, identity)
@@ -110,12 +110,10 @@ def run_company_setup_0_3_0(w):
         end_node(w, name)
     w.succeed(f"cratond init {place_node(w, 'u')} {give_token(w, 'u')} --authority shelf --settings-only")
     for command in ("init", "join"):
-        refused = w.start(f"cratond {command} {place_node(w, 'v')} {give_token(w, 'v')} --init-arguments text")
-        refused.record(False, "SoftHSM takes no arguments")
-        w.covered.add(f"cratond {command} --init-arguments")
+        w.decline(f"cratond {command} {place_node(w, 'v')} {give_token(w, 'v')} --init-arguments text", "SoftHSM takes no arguments")
 
 
-def run_witness_setup_0_4_0(w):
+def run_witness_setup(w):
     """The first host begins with the wrong command."""
     admin = "--conf site/admin.conf"
     first = f"{place_node(w, 'k')} --softhsm --set sessions=4"

@@ -101,10 +101,9 @@ class World:
         self.title, self.release, self.folder, self.build = title, release, folder, build
         self.is_reference, self.is_closed = build == release.build, False
         self.facts, self.errors, self.covered, self.mistakes = {}, {}, set(), []
-        self.invocations, self.holders, self.detached = [], [], []
+        self.invocations, self.holders, self.detached, self.servers = [], [], [], []
         self.names = {"here": folder, "softhsm": SOFTHSM, "library": build + "/libcraton-pkcs11.so"}
         self.env = {"HOME": folder, "LC_ALL": "C", **{name: os.environ[name] for name in ("PATH", "LD_PRELOAD", "TMPDIR") if name in os.environ}}
-        self.json = " --json" if release.has("0.4.0") else ""    # for the commands that have the option since then
         os.makedirs(folder + "/output", 0o700)
 
     def find_program(self, words):
@@ -125,6 +124,12 @@ class World:
 
     def fail(self, line, when="", **how):
         return self.start(line, **how).record(False, when)
+
+    def decline(self, line, when, **how):
+        """A case for options that cannot succeed here. They count as covered, because an unknown option would have another exit code."""
+        invocation = self.start(line, **how)
+        invocation.record(False, when)
+        self.covered |= invocation.list_items()
 
     def prepare(self, line, **how):
         """Runs a command that is no case."""
@@ -173,4 +178,7 @@ class World:
         for pid in self.detached:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
+        for name in self.servers:
+            subprocess.run([self.build + "/cratond", "standalone", "--dir", name, "--stop", "--force"], cwd=self.folder, env=self.env,
+                           stdin=subprocess.DEVNULL, capture_output=True, check=False)
         DevCluster(self.folder + "/dev", self.build).destroy(env=self.env)
