@@ -4,6 +4,7 @@ needs = {
   'key-due': clock_ahead,
   'key-due-faults': kill_at_send,
   'key-faults': [kill_at_program, kill_at_send],
+  'key-periods': clock_ahead,
   'undelete': teller_program,
 }
 runs = {
@@ -18,6 +19,7 @@ runs = {
   'key-due-faults': { 'in': ['integration'], 'waits': 30 },
   'key-guards': { 'in': ['integration'] },
   'key-objects': { 'in': ['integration'] },
+  'key-periods': { 'in': ['integration'], 'waits': 10 },
 }
 
 foreach token : ['nss-fips', 'luna-export', 'cloudhsm']

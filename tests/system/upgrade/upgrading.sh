@@ -5,10 +5,9 @@ build_released "$version"
 old_cratond=$released/build/cratond old_module=$released/build/libcraton-pkcs11.so
 declare -A running=()
 
-read_level() { sed -n 's/^#define LEVEL_KNOWN \([0-9]*\).*/\1/p' "$1"/{store/level.h,common/wire/levels.h} 2>/dev/null || true; } # read_level SOURCES
+read_level() { sed -n 's/^#define LEVEL_KNOWN \([0-9]*\).*/\1/p' "$1/common/wire/levels.h"; } # read_level SOURCES
 new_level=$(read_level "$top")
-old_level=1 # release 0.1.0 has no gate
-[ "$version" = 0.1.0 ] || old_level=$(read_level "$released")
+old_level=$(read_level "$released")
 ((old_level >= 1 && new_level >= old_level)) || fail "the release has level '$old_level', this build '$new_level'"
 
 is_serving() { [ "$(state_of "$1")" = serving ] && has_leader; }
@@ -54,7 +53,7 @@ start_release() {
 	reserve_cluster_ports
 	for node in a b c; do launch_node $node "$old_cratond"; done
 	for node in a b c; do until_true "$node serves" is_serving $node; done
-	((old_level == 1)) || until_true "the release works at its level" is_level "$old_level"
+	until_true "the release works at its level" is_level "$old_level"
 	CRATON_MODULE=$old_module start_load old 1
 	CRATON_MODULE=$CRATON_BUILD/libcraton-pkcs11.so start_load new 1
 	await_work "with nodes of $version"
