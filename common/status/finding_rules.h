@@ -57,6 +57,9 @@ RULE(FINDING_SILENT, "member_silent", WARNING, 0,
 RULE(FINDING_STARTING, "member_starting", WARNING, OUT,
 	"is starting$1",
 	"it serves once its token is open and it has caught up. If this lasts, " SEE_LOG)
+RULE(FINDING_BELOW_FLOOR, "member_starting", WARNING, OUT,
+	"is starting: $1",
+	"if this lasts, " SEE_LOG)
 RULE(FINDING_WITNESS_STARTING, "member_starting", WARNING, OUT,
 	"is starting",
 	"if this lasts, " SEE_LOG)

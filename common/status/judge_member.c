@@ -120,7 +120,10 @@ static void judge_state(const struct judging *judging, const struct view_member 
 		             DETAILS(algorithms));
 
 	bool is_explained = *algorithms && state == NODE_TOKEN_OUT;
-	if (member->has_vitals && state != NODE_SERVING && !is_explained)
+	if (status_awaits_floor(member->answer.status) && *member->answer.status->waits_for)
+		judge_report(judging, FINDING_BELOW_FLOOR, member->answer.name,
+		             DETAILS(member->answer.status->waits_for));
+	else if (member->has_vitals && state != NODE_SERVING && !is_explained)
 		add_with_reason(judging,
 		                member->is_witness && state == NODE_STARTING
 		                        ? FINDING_WITNESS_STARTING

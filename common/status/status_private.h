@@ -62,3 +62,7 @@ void judge_sharing(const struct judging *judging);
 
 /* Formats a number as decimal text, which is valid until the end of the statement. */
 #define NUMBER(number) (status_format_number((uint64_t)(number)).text)
+
+/* Returns true if the node that sent `status` does not serve because its directory is still below
+ * LEVEL_FLOOR. Such a directory lacks many facts about the cluster. `status` may be NULL. */
+bool status_awaits_floor(const Craton__Status *status);

@@ -1,6 +1,8 @@
 #include "common/status/view.h"
 #include "common/status/sharing.h"
+#include "common/status/status_private.h"
 #include "common/wire/duty.h"
+#include "common/wire/levels.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -54,6 +56,12 @@ bool status_has_setting(const Craton__Status *status, const char *name, const ch
 		if (strcmp(status->settings[i]->name, name) == 0)
 			return strcmp(status->settings[i]->value, value) == 0;
 	return false;
+}
+
+bool status_awaits_floor(const Craton__Status *status)
+{
+	return status && status->applied_index && status->level < LEVEL_FLOOR &&
+	       node_state_parse(status->state) == NODE_STARTING;
 }
 
 bool view_has_hung_disk(const struct view_member *member)
@@ -336,7 +344,7 @@ bool view_init(struct cluster_view *view, const struct view_answer *answers, siz
 	}
 
 	view->is_standalone = is_standalone(view);
-	if (view->facts && view->facts->is_partial)
+	if (view->facts && (view->facts->is_partial || status_awaits_floor(view->facts)))
 		view->facts = NULL;
 	return true;
 }

@@ -151,6 +151,11 @@ static Craton__Reply *send_request(struct member_exam *exam, Craton__Request *re
 	}
 	if (reply->fault == CRATON__FAULT__FAULT_NONE)
 		return reply;
+
+	/* The refusal of a starting node says what it waits for, and so replaces its state. */
+	if (reply->fault == CRATON__FAULT__FAULT_NOT_SERVING &&
+	    node_state_parse(exam->health->state) == NODE_STARTING)
+		exam->reach.problem.level = FINDING_OK;
 	fail_serving(exam, reply->complaint);
 	reply_free(reply);
 	return NULL;
@@ -229,13 +234,12 @@ void *exam_run(void *item)
 	if (!reach_inspect(&exam->reach) || !greet_after_election(exam))
 		return NULL;
 
-	/* A node that refuses this request says why, which tells more than its state. */
-	exam->members = fetch_body(exam, REQUEST_FOR_MEMBERS);
 	if (node_state_parse(exam->health->state) != NODE_SERVING)
 		fail_serving(exam, exam->health->state);
 	if (exam->health->is_witness)
 		return NULL;
 
+	exam->members = fetch_body(exam, REQUEST_FOR_MEMBERS);
 	exam->slots = fetch_body(exam, REQUEST_FOR(slot_list, NULL));
 	if (exam->slots)
 		fetch_slot(exam);

@@ -42,12 +42,6 @@ struct advice advice_explain_unresolved(const char *host);
 	", so nothing was changed. Stop its cratond first. If its host was captured, run " \
 	"`craton certificate revoke node:%s`"
 
-/* The refusal to replace a member in a cluster whose upgrade is not finished. */
-#define ADVICE_REPLACE_IN_STEPS \
-	"`member replace` needs this release on every node, and `craton cluster upgrade`; " \
-	"nothing was changed. Until then, run `craton member remove NAME`, `craton certificate " \
-	"revoke node:NAME` and `craton member add NAME --address HOST`"
-
 /* The advice for a node that is not a member of its cluster any more. It is a printf format that
  * takes the node's name, its state folder, and its name again. */
 #define ADVICE_JOIN_AGAIN \

@@ -172,22 +172,6 @@ static void learner_and_silent_voter_limit_nothing(void)
 	CHECK_EQUAL(store_data(10, NULL), CKR_OK);
 }
 
-static void voter_of_an_older_release_is_judged_by_its_free_bytes(void)
-{
-	const size_t known_end = 1 + VITAL_COUNT_MIN * sizeof(int64_t),
-		     later_size = (VITAL_COUNT - VITAL_COUNT_MIN) * sizeof(int64_t);
-	begin_alone();
-	report_disk(80 * MIB, 0);
-	report.size -= later_size;
-	memmove(report.data + known_end, report.data + known_end + later_size,
-	        report.size - known_end);
-	report.data[0] = VITAL_COUNT_MIN;
-	see_peer(true);
-	struct space_disk least = space_measure_least(house.node);
-	CU_ASSERT_STRING_EQUAL(least.name, "b");
-	CHECK_EQUAL(least.directory_max / MIB, 10);
-}
-
 static void full_voter_counts_only_where_the_others_are_no_majority(void)
 {
 	const struct space_disk roomy = { 100 * MIB, 12 * MIB, "roomy" },
@@ -447,7 +431,6 @@ TESTS_WITH("node: growth", begin_alone, stop_node,
            SAY(full_quota_refuses_new_token_objects),
            SAY(full_directory_takes_logins_and_changes_that_do_not_grow),
            SAY(learner_and_silent_voter_limit_nothing),
-           SAY(voter_of_an_older_release_is_judged_by_its_free_bytes),
            SAY(full_voter_counts_only_where_the_others_are_no_majority),
            SAY(reservations_of_one_node_stay_within_its_share),
            SAY(disk_is_measured_for_each_object_only_near_the_limit),

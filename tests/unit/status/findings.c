@@ -445,6 +445,22 @@ static void member_that_is_too_old_or_refuses_is_shown_with_its_reason(void)
 	}
 }
 
+static void node_with_old_data_says_why_it_waits_and_gives_no_facts(void)
+{
+	cluster_reset(1);
+	a->vitals.numbers[VITAL_STATE] = NODE_STARTING;
+	a->status.applied_index = 9;
+	a->status.waits_for = TEXT("the reason");
+	CU_ASSERT_PTR_NOT_NULL(cluster_view_listed(1)->facts);
+
+	a->status.level = 1;
+	struct cluster_finding finding;
+	const struct cluster_view *view = cluster_view_listed(1);
+	CU_ASSERT_PTR_NULL(view->facts);
+	CU_ASSERT_FATAL(status_find_trouble(view, &view->members[0], &finding));
+	CU_ASSERT_STRING_EQUAL(finding.text, "is starting: the reason");
+}
+
 static void outdated_library_of_any_member_is_named_once(void)
 {
 	Craton__ClientInfo web = { .name = TEXT("client:web"),
@@ -777,6 +793,7 @@ TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_p
       SAY(last_failing_token_is_critical), SAY(outsiders_do_not_speak_for_the_cluster),
       SAY(records_show_invited_and_removed_members),
       SAY(member_that_is_too_old_or_refuses_is_shown_with_its_reason),
+      SAY(node_with_old_data_says_why_it_waits_and_gives_no_facts),
       SAY(outdated_library_of_any_member_is_named_once), SAY(client_sees_redundancy_from_numbers),
       SAY(different_digests_at_one_index_fail), SAY(clone_and_draining_member_do_not_fail),
       SAY(only_disagreeing_tokens_and_disputed_calls_fail),

@@ -83,7 +83,7 @@ static void drop_oldest(struct timeline_window *window, size_t count)
 	        window->count * sizeof(Craton__AuditRecord *));
 }
 
-/* The nodes do not filter by the KMIP client, so this works with every release. */
+/* The nodes do not filter by the KMIP client. */
 static bool is_selected(const struct audit_listing *listing, const Craton__AuditRecord *record)
 {
 	const char *name = listing->selection.options->kmip_client;

@@ -9,7 +9,7 @@ static void report_slot(struct checkup *checkup, const Craton__SlotInfo *slot)
 	snprintf(remedy, sizeof remedy,
 	         "run `craton slot set %u --copying-mechanisms refuse`, unless its applications "
 	         "concatenate, XOR or extract keys. To find out whether a key has been read, see "
-	         "\"Keys that applications could read\" in upgrade.md",
+	         "\"Keys that applications could read\" in CHANGELOG.md",
 	         slot->slot);
 
 	checkup_add_line(checkup, CHECKUP_WARNING, remedy,

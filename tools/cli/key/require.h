@@ -22,7 +22,6 @@ enum err require_find_unready(struct admin *client, const char *example, struct 
                               struct complaint *complaint);
 
 /*
- * Warns on stderr about the reachable members that cannot load keys of the kind `example`, or whose
- * release is too old to tell.
+ * Warns on stderr about the reachable members that cannot load keys of the kind `example`.
  */
 void require_warn_of_members(struct admin *client, const char *example);

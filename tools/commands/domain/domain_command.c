@@ -161,7 +161,7 @@ static enum err renew(struct domain_invocation *task)
 		[PAIR_ADDED] = ("the token had no RSA pair, and has made a new one. Do not run "
 		                "this command on a second token that lacks the pair, because "
 		                "two pairs do not open each other's keys. Enrol such tokens from "
-		                "this one; see \"From 0.1.0\" in upgrade.md"),
+		                "this one; see \"From 0.1.0\" in CHANGELOG.md"),
 		[PAIR_REPAIRED] = "the domain's RSA pair in this token is repaired",
 	};
 	enum pair_change change = PAIR_UNCHANGED;

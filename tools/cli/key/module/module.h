@@ -19,5 +19,4 @@ enum err key_module_load(const char *given, const struct module_settings *settin
 
 /* The advice for an error message when too few members support a post-quantum key. */
 #define KEY_POST_QUANTUM_REMEDY \
-	"`craton status` shows the members, and docs/post-quantum.md how to add tokens and " \
-	"upgrade nodes for it"
+	"`craton status` shows the members, and docs/post-quantum.md how to add tokens for it"
