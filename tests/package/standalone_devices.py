@@ -83,7 +83,9 @@ class SoftHsms:
         if machine.old_disks:
             subprocess.run(["cp", "-a", *(machine.old_disks[0] / TOKENS[1:]).glob("hsm-?"), machine.get_path(TOKENS)], check=True)
         else:
-            machine.run("openssl genpkey -algorithm RSA -out /run/root-ca.key && openssl rand -out /run/mariadb.key 32")
+            machine.run("openssl genpkey -algorithm RSA -out /run/root-ca.key")
+            # softhsm2-util reads an AES key as a line of text, so a null byte or a line end would cut it short.
+            machine.run("printf %s $(openssl rand -hex 16) >/run/mariadb.key")
             for name in "abc":
                 self.create_token("hsm-" + name)
         machine.run(f"chown -R craton: {TOKENS}/hsm-?")
