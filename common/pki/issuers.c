@@ -1,4 +1,5 @@
 #include "common/pki/issuers.h"
+#include "common/base/crypto/asn1_string.h"
 #include <openssl/x509v3.h>
 #include <string.h>
 
@@ -7,13 +8,14 @@
 static void add_mark(struct issuer_marks *marks, const X509_NAME *name,
                      const ASN1_OCTET_STRING *key_id)
 {
-	const unsigned char *data = key_id ? ASN1_STRING_get0_data(key_id)
-	                                   : (const unsigned char *)"";
-	size_t size = key_id ? (size_t)ASN1_STRING_length(key_id) : 0;
-	uint8_t hash[SHA256_SIZE];
+	const unsigned char *der = (const unsigned char *)"";
+	size_t size = 0;
 	if (!key_id)
-		X509_NAME_get0_der(name, &data, &size);
-	sha256(&(struct bytes){ data, size }, 1, hash);
+		X509_NAME_get0_der(name, &der, &size);
+
+	struct bytes marked = key_id ? asn1_string_get_bytes(key_id) : (struct bytes){ der, size };
+	uint8_t hash[SHA256_SIZE];
+	sha256(&marked, 1, hash);
 	memcpy(marks->bytes + marks->size, hash, MARK_SIZE);
 	marks->size += MARK_SIZE;
 }

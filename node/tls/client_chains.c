@@ -1,4 +1,5 @@
 #include "node/tls/client_chains.h"
+#include "common/base/crypto/asn1_string.h"
 #include "node/message.h"
 #include "common/wire/transport/pem.h"
 #include <openssl/x509v3.h>
@@ -53,8 +54,7 @@ static void hash_issuer(X509 *certificate, uint8_t out[SHA256_SIZE])
 	X509_NAME_get0_der(X509_get_issuer_name(certificate), &name, &name_size);
 
 	struct bytes parts[] = { { name, name_size },
-		                 { key ? ASN1_STRING_get0_data(key) : NULL,
-		                   key ? (size_t)ASN1_STRING_length(key) : 0 } };
+		                 key ? asn1_string_get_bytes(key) : (struct bytes){} };
 	sha256(parts, key ? 2 : 1, out);
 }
 

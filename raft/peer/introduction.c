@@ -1,4 +1,5 @@
 #include "raft/peer/introduction.h"
+#include "common/base/crypto/asn1_string.h"
 #include "common/base/terminal/advice.h"
 #include "common/wire/transport/channel.h"
 #include "common/wire/transport/identity.h"
@@ -138,9 +139,9 @@ static bool waits_with_code(const SSL *ssl)
 	if (index < 0)
 		return false;
 	const ASN1_STRING *name = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index));
-	size_t size = strlen(INTRODUCTION_CODE_SUBJECT);
-	return (size_t)ASN1_STRING_length(name) == size &&
-	       memcmp(ASN1_STRING_get0_data(name), INTRODUCTION_CODE_SUBJECT, size) == 0;
+	struct bytes text = asn1_string_get_bytes(name);
+	return text.size == strlen(INTRODUCTION_CODE_SUBJECT) &&
+	       memcmp(text.data, INTRODUCTION_CODE_SUBJECT, text.size) == 0;
 }
 
 static enum err begin_tls_with_code(struct tls *tls, const char *name, const char *whom,

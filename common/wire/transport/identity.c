@@ -1,4 +1,5 @@
 #include "common/wire/transport/identity.h"
+#include "common/base/crypto/asn1_string.h"
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <string.h>
@@ -72,12 +73,11 @@ bool identity_of_certificate(struct identity *identity, const X509 *certificate)
 		const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
 		if (name->type != GEN_URI)
 			continue;
-		const char *uri = (const char *)ASN1_STRING_get0_data(name->d.uniformResourceIdentifier);
-		size_t size = (size_t)ASN1_STRING_length(name->d.uniformResourceIdentifier);
-		if (size < sizeof SCHEME - 1 || memcmp(uri, SCHEME, sizeof SCHEME - 1) != 0)
+		struct bytes uri = asn1_string_get_bytes(name->d.uniformResourceIdentifier);
+		if (uri.size < sizeof SCHEME - 1 || memcmp(uri.data, SCHEME, sizeof SCHEME - 1) != 0)
 			continue;
 		ours++;
-		good += identity_parse(identity, uri, size);
+		good += identity_parse(identity, uri.data, uri.size);
 	}
 	GENERAL_NAMES_free(names);
 	return ours == 1 && good == 1;

@@ -1,4 +1,5 @@
 #include "common/wire/transport/peer_certificate.h"
+#include "common/base/crypto/asn1_string.h"
 #include "common/wire/transport/channel_private.h"
 #include "common/wire/transport/identity.h"
 #include "common/wire/transport/tls_private.h"
@@ -26,15 +27,15 @@ static int64_t find_first_expiry_ms(const STACK_OF(X509) * chain)
 
 bool certificate_summarise(const X509 *certificate, struct certificate_summary *out)
 {
-	const ASN1_INTEGER *serial = X509_get0_serialNumber(certificate);
+	struct bytes serial = asn1_string_get_bytes(X509_get0_serialNumber(certificate));
 	struct identity identity;
 	*out = (struct certificate_summary){ .expires_ms = read_expiry_ms(certificate),
-		                             .serial_size = (size_t)ASN1_STRING_length(serial) };
+		                             .serial_size = serial.size };
 
 	if (out->serial_size > CERTIFICATE_SERIAL_MAX)
 		out->serial_size = CERTIFICATE_SERIAL_MAX;
 	if (out->serial_size)
-		memcpy(out->serial, ASN1_STRING_get0_data(serial), out->serial_size);
+		memcpy(out->serial, serial.data, out->serial_size);
 
 	if (identity_of_certificate(&identity, certificate))
 		identity_format_short(&identity, out->identity);

@@ -288,7 +288,8 @@ static void search_prefers_option_then_variable_then_settings_then_home(void)
 /* The first call makes it a GeneralizedTime, and the second takes any text. */
 static bool set_date(ASN1_TIME *date, const char *text)
 {
-	return ASN1_GENERALIZEDTIME_set(date, 0) && ASN1_STRING_set(date, text, (int)strlen(text));
+	return ASN1_GENERALIZEDTIME_set(date, 0) &&
+	       ASN1_OCTET_STRING_set(date, (const uint8_t *)text, (int)strlen(text));
 }
 
 static void certificate_is_valid_only_between_two_readable_dates(void)

@@ -1,7 +1,9 @@
 /* The certificate that the server presents to its KMIP clients. */
+#include "common/base/crypto/asn1_string.h"
 #include "common/base/file.h"
 #include "common/base/id.h"
 #include "common/base/text/json_result.h"
+#include "common/pki/host_name.h"
 #include "tools/kmip/cipher_suites.h"
 #include "tools/kmip/setup/advice.h"
 #include "tools/kmip/setup/setup_private.h"
@@ -44,8 +46,9 @@ static bool decode_host(const GENERAL_NAME *name, struct address *out)
 	if (type != GEN_DNS && type != GEN_IPADD)
 		return false;
 
-	const char *data = (const char *)ASN1_STRING_get0_data(value);
-	int size = ASN1_STRING_length(value);
+	struct bytes contents = asn1_string_get_bytes(value);
+	const char *data = contents.data;
+	int size = (int)contents.size;
 	if (type == GEN_IPADD)
 		return (size == 4 || size == 16) &&
 		       inet_ntop(size == 4 ? AF_INET : AF_INET6, data, out->host, sizeof out->host);
@@ -143,9 +146,7 @@ static enum err complete_pair(const struct kmip_setup *setup, struct kmip_tls_pa
 	enum err err = kmip_tls_pair_complete(setup, pair);
 	for (size_t i = 0; err == ERR_OK && get_needed_name(setup, i); i++) {
 		const char *name = get_needed_name(setup, i);
-		X509 *certificate = sk_X509_value(pair->chain, 0);
-		if (X509_check_ip_asc(certificate, name, 0) != 1 &&
-		    X509_check_host(certificate, name, 0, 0, NULL) != 1)
+		if (!pki_certificate_has_host(sk_X509_value(pair->chain, 0), name))
 			err = complain(setup->complaint, ERR_CONFIG,
 			               "%s lacks the name %s; run `%s --name %s`, and give the "
 			               "clients the new file",

@@ -2,6 +2,7 @@
  * unchanged. The attributes that follow from its content (3.8 to 3.16) are stored with it, so that
  * a search reads no values. */
 #include "common/base/array.h"
+#include "common/base/crypto/asn1_string.h"
 #include "tools/kmip/service/message/key_block.h"
 #include "tools/kmip/service/object/managed_type.h"
 #include <openssl/err.h>
@@ -105,8 +106,7 @@ static void add_alternative_name(struct buf *out, const struct party_attribute *
 		int size = i2d_GENERAL_NAME(name, &der);
 		add_der(out, party->alternative_tag, der, size);
 	} else if (name->type == GEN_DNS || name->type == GEN_EMAIL || name->type == GEN_URI) {
-		struct bytes text = { ASN1_STRING_get0_data(name->d.ia5),
-			              (size_t)ASN1_STRING_length(name->d.ia5) };
+		struct bytes text = asn1_string_get_bytes(name->d.ia5);
 		ttlv_add_bytes(out, party->alternative_tag, TTLV_TEXT, text);
 	}
 }
