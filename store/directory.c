@@ -1,6 +1,7 @@
 /* Opening and closing. */
 #include "store/directory.h"
 #include "common/base/array.h"
+#include "common/base/state/sqlite_remains.h"
 #include "common/base/terminal/advice.h"
 #include "common/base/file.h"
 #include "common/base/log/log.h"
@@ -67,10 +68,43 @@ void directory_close_writer(struct directory *directory)
 	news_finish(&directory->news);
 }
 
+/* It reads without the guard, because a damaged free page does no harm. */
+static bool has_remains(const struct directory *directory)
+{
+	struct database database;
+	if (database_open(&database, directory->path, DATABASE_READ, nullptr) != ERR_OK)
+		return false;
+
+	bool exist = sqlite_remains_exist(database.db);
+	database_close(&database);
+	return exist;
+}
+
+/* Rewrites the file, which has passed its check, and then opens and checks it again. */
+static enum err wipe_remains(struct directory *directory, struct state_row *state, struct complaint *complaint)
+{
+	struct database database;
+	directory_close_writer(directory);
+	enum err err = database_open(&database, directory->path, DATABASE_WRITE, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	if (sqlite_remains_wipe(database.db) != SQLITE_OK) {
+		err = complain(complaint, ERR_IO, "%s can't be rewritten without its deleted rows: %s", directory->path, sqlite3_errmsg(database.db));
+		sqlite3_db_config(database.db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, (int *)nullptr);
+	}
+	database_close(&database);
+
+	page_guard_reset(directory->guard);
+	return err == ERR_OK ? directory_open_writer(directory, state, complaint) : err;
+}
+
 static enum err open_file(struct directory *directory, bool fresh, struct complaint *complaint)
 {
 	struct state_row state;
 	struct stat found;
+	if (!sqlite3_threadsafe())
+		return complain(complaint, ERR_CONFIG, "this SQLite was built without support for threads; install another build of it");
 	if (stat(directory->path, &found) != 0) {
 		if (errno != ENOENT)
 			return complain(complaint, ERR_IO, "%s can't be accessed: %s", directory->path, strerror(errno));
@@ -81,6 +115,8 @@ static enum err open_file(struct directory *directory, bool fresh, struct compla
 			return err;
 	}
 	enum err err = directory_open_writer(directory, &state, complaint);
+	if (err == ERR_OK && has_remains(directory))
+		err = wipe_remains(directory, &state, complaint);
 	return err == ERR_OK ? directory_take_state(directory, &state) : err;
 }
 

@@ -16,8 +16,9 @@ command_lib = static_library('command', 'command/completion.c', 'command/help.c'
   c_args: command_args)
 command_dep = declare_dependency(link_with: command_lib, include_directories: top, dependencies: base_dep)
 # For the modules that keep their data in SQLite.
-sqlite_wal_lib = static_library('sqlite-wal', 'sqlite_index.c', 'sqlite_wal.c', include_directories: top, dependencies: [sqlite, threads])
-sqlite_wal_dep = declare_dependency(link_with: sqlite_wal_lib, include_directories: top, dependencies: [sqlite, threads])
+sqlite_wal_lib = static_library('sqlite-wal', 'sqlite_index.c', 'sqlite_wal.c', 'state/sqlite_remains.c', 'state/sqlite_settings.c',
+  dependencies: [base_dep, sqlite])
+sqlite_wal_dep = declare_dependency(link_with: sqlite_wal_lib, dependencies: [base_dep, sqlite])
 # For the programs that write JSON.
 json_output_lib = static_library('json-output', 'text/json_output.c', 'text/json_result.c', include_directories: top, dependencies: [base_dep, jansson])
 json_output_dep = declare_dependency(link_with: json_output_lib, include_directories: top, dependencies: [base_dep, jansson])

@@ -1,3 +1,4 @@
+#include "common/base/state/sqlite_remains.h"
 #include "common/base/thread_name.h"
 #include "raft/log/log_private.h"
 #include "common/base/array.h"
@@ -281,6 +282,18 @@ static enum err open_watermark(struct log_store *store, const char *path, struct
 	return err == ERR_OK ? err : complain(complaint, err, "%s", detail.text);
 }
 
+/* Frees `loaded` if it fails. */
+static enum err wipe_remains(struct log_table *table, struct log_loaded *loaded, struct complaint *complaint)
+{
+	int result = sqlite_remains_exist(table->db) ? sqlite_remains_wipe(table->db) : SQLITE_OK;
+	if (result == SQLITE_OK)
+		return ERR_OK;
+
+	log_loaded_release(loaded);
+	log_table_abandon(table);
+	return log_table_complain(table, result, complaint);
+}
+
 static enum err load(struct log_store *store, struct log_loaded *loaded, struct complaint *complaint)
 {
 	char *log = file_path(store->config.folder, "log.db"), *watermark = file_path(store->config.folder, "watermark");
@@ -290,6 +303,8 @@ static enum err load(struct log_store *store, struct log_loaded *loaded, struct 
 		err = log_table_open(log, store->config.chain, &store->table, complaint);
 	if (err == ERR_OK)
 		err = log_load(&store->table, &mark, loaded, complaint);
+	if (err == ERR_OK)
+		err = wipe_remains(&store->table, loaded, complaint);
 	free(log);
 	free(watermark);
 	return err;

@@ -2,6 +2,7 @@
 #include "common/base/buf.h"
 #include "common/base/sqlite_file.h"
 #include "common/base/sqlite_wal.h"
+#include "common/base/state/sqlite_settings.h"
 #include "common/base/state/state_folder.h"
 #include <errno.h>
 #include <stdlib.h>
@@ -25,10 +26,9 @@ static const char schema[] =
 /* Exclusive: nobody else opens it, so the WAL needs no shared memory file. */
 static const char settings[] =
 	"PRAGMA locking_mode = EXCLUSIVE;"
+	"PRAGMA auto_vacuum = NONE;" /* for a new file */
 	"PRAGMA journal_mode = WAL;"
 	"PRAGMA synchronous = FULL;"
-	"PRAGMA cell_size_check = ON;"
-	"PRAGMA secure_delete = ON;" /* only some builds of SQLite wipe deleted entries by default */
 	"PRAGMA journal_size_limit = 67108864;";
 
 enum err log_table_complain(const struct log_table *table, int result, struct complaint *complaint)
@@ -93,6 +93,8 @@ static enum err open_file(const char *path, const struct chain *chain, bool make
 	int result = sqlite3_open_v2(path, &out->db, flags, sqlite_wal_get_vfs());
 	if (result == SQLITE_OK)
 		result = sqlite3_extended_result_codes(out->db, 1);
+	if (result == SQLITE_OK)
+		result = sqlite_settings_apply(out->db);
 	if (result == SQLITE_OK)
 		result = sqlite3_exec(out->db, settings, NULL, NULL, NULL);
 	if (result == SQLITE_OK && make)

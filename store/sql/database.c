@@ -1,5 +1,6 @@
 #include "store/sql/database.h"
 #include "common/base/log/log.h"
+#include "common/base/state/sqlite_settings.h"
 #include "store/sql/statements.h"
 #include <assert.h>
 #include <string.h>
@@ -74,15 +75,14 @@ static bool configure(struct database *database, enum database_mode mode)
 	/* A file somebody else wrote gets no say in what runs. */
 	sqlite3_db_config(database->db, SQLITE_DBCONFIG_DEFENSIVE, 1, (int *)NULL);
 	sqlite3_db_config(database->db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, (int *)NULL);
-	/* Only some builds of SQLite wipe deleted rows by default. */
-	bool ok = database_exec(database, "PRAGMA cell_size_check = ON; PRAGMA secure_delete = ON");
+	bool ok = sqlite_settings_apply(database->db) == SQLITE_OK;
 	if (mode == DATABASE_WRITE)
 		ok = ok && database_exec(database, "PRAGMA synchronous = NORMAL")
 		     && database_exec(database, "PRAGMA cache_size = -16000")
 		     && database_exec(database, "PRAGMA journal_size_limit = 67108864")
 		     && database_exec(database, "PRAGMA wal_autocheckpoint = 0"); /* checkpoint.h */
 	if (mode == DATABASE_CREATE)
-		ok = ok && database_exec(database, "PRAGMA page_size = 4096");
+		ok = ok && database_exec(database, "PRAGMA auto_vacuum = NONE; PRAGMA synchronous = FULL");
 	return ok;
 }
 

@@ -2,6 +2,7 @@
  * history, is refused. */
 #include "raft/log/watermark.h"
 #include "tests/check.h"
+#include "tests/support/sqlite_defaults.h"
 #include "tests/unit/raft/log_fixture.h"
 #include <sqlite3.h>
 
@@ -112,26 +113,70 @@ static void log_that_differs_from_the_watermark_of_the_same_commit_is_refused(vo
 	finish();
 }
 
-static void trimmed_entries_leave_no_bytes_in_the_file(void)
+static bool does_file_contain(const char *name, const char *text)
 {
-	static const char trimmed[] = "entry 202 of", kept[] = "entry 402 of";
 	char path[600];
+	snprintf(path, sizeof path, "%s/%s", live.path, name);
+	struct bytes_of file = scratch_read(path);
+	bool is_found = file.data && memmem(file.data, file.size, text, strlen(text));
+	free(file.data);
+	return is_found;
+}
+
+/* The entries 401 to 410 stay. */
+static void begin_with_trimmed_log(void)
+{
 	begin();
 	write_entries(1, 1, 410);
 	wait_written(1);
 	write_snapshot(LOG_SNAPSHOT, 405, 1, 400);
 	wait_written(2);
 	shut();
+}
 
+static void trimmed_entries_leave_no_bytes_in_the_file(void)
+{
+	CU_ASSERT_FATAL(sqlite_defaults_change());
+	begin_with_trimmed_log();
+	sqlite3_reset_auto_extension();
+
+	CU_ASSERT_TRUE(does_file_contain("log.db", "entry 402 of"));
+	CU_ASSERT_FALSE(does_file_contain("log.db", "entry 202 of"));
+	finish();
+}
+
+/* Release 0.6.0 leaves such rows, with a build of SQLite that does not wipe them by default. */
+static void start_wipes_rows_that_were_deleted_without_wiping(void)
+{
+	char path[600];
+	sqlite3 *db;
+	begin_with_trimmed_log();
 	snprintf(path, sizeof path, "%s/log.db", live.path);
-	struct bytes_of file = scratch_read(path);
-	CU_ASSERT(file.data && memmem(file.data, file.size, kept, strlen(kept)));
-	CU_ASSERT(file.data && !memmem(file.data, file.size, trimmed, strlen(trimmed)));
-	free(file.data);
+	CU_ASSERT_EQUAL_FATAL(sqlite3_open(path, &db), SQLITE_OK);
+	CHECK_EQUAL(
+		sqlite3_exec(
+			db,
+			"PRAGMA secure_delete = OFF;"
+			"INSERT INTO log SELECT idx - 400, term, type, hash, 'old seal' FROM log;"
+			"DELETE FROM log WHERE idx <= 400",
+			NULL, NULL, NULL),
+		SQLITE_OK);
+	sqlite3_close(db);
+	CU_ASSERT_TRUE(does_file_contain("log.db", "old seal"));
+
+	CU_ASSERT_EQUAL_FATAL(open_at(&live), ERR_OK);
+	write_entries(411, 1, 1);
+	wait_written(1);
+	shut();
+	CU_ASSERT_FALSE(does_file_contain("log.db", "old seal"));
+
+	CU_ASSERT_EQUAL_FATAL(open_at(&live), ERR_OK);
+	CU_ASSERT_TRUE(loaded_is(401, 411, 1));
 	finish();
 }
 
 TESTS("raft: log_rows", SAY(trimmed_entries_leave_no_bytes_in_the_file),
+      SAY(start_wipes_rows_that_were_deleted_without_wiping),
       SAY(log_whose_rows_were_rewritten_unchanged_opens),
       SAY(log_without_its_first_a_middle_or_its_last_row_is_refused),
       SAY(log_with_a_row_after_its_last_is_refused),

@@ -76,6 +76,29 @@ static enum err choose_pin(void *context, const struct slot_record *slot, Craton
 	return ERR_OK;
 }
 
+/* The file as the last conversion has left it. The next start would wipe its free space anyway. */
+static struct {
+	char data[1 << 20];
+	size_t size;
+} converted;
+
+static void reopen_and_keep_file(void)
+{
+	char path[128];
+	struct complaint unused;
+	world_close(&world);
+	CHECK_EQUAL(access(world_path(&world, "directory.db-wal", path), F_OK), -1);
+
+	FILE *file = fopen(world_path(&world, "directory.db", path), "rb");
+	if (!file)
+		abort();
+	converted.size = fread(converted.data, 1, sizeof converted.data, file);
+	CU_ASSERT(feof(file));
+	fclose(file);
+
+	CU_ASSERT_EQUAL_FATAL(world_open(&world, false, &unused), ERR_OK);
+}
+
 /* The id of the new domain consists of `digit`. */
 static enum err convert_to(char digit)
 {
@@ -96,7 +119,7 @@ static enum err convert_to(char digit)
 
 	uint64_t id;
 	enum err err = directory_refound(world.directory, &refounding, &id, &complaint);
-	world_reopen(&world);
+	reopen_and_keep_file();
 	world.index = directory_applied(world.directory);
 	return err;
 }
@@ -130,20 +153,7 @@ static void begin_with_all_states(void)
 
 static bool does_file_contain(const char *text)
 {
-	static char contents[1 << 20];
-	char path[128];
-	world_close(&world);
-	CHECK_EQUAL(access(world_path(&world, "directory.db-wal", path), F_OK), -1);
-
-	FILE *file = fopen(world_path(&world, "directory.db", path), "rb");
-	if (!file)
-		abort();
-	size_t size = fread(contents, 1, sizeof contents, file);
-	CU_ASSERT(feof(file));
-	fclose(file);
-
-	CHECK_EQUAL(world_open(&world, false, &complaint), ERR_OK);
-	return memmem(contents, size, text, strlen(text)) != NULL;
+	return memmem(converted.data, converted.size, text, strlen(text)) != NULL;
 }
 
 /* ---- objects */

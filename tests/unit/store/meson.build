@@ -9,6 +9,8 @@ foreach name : ['conversion', 'import', 'readers', 'slot_cache', 'snapshot', 'su
     dependencies: [store_dep, cunit, threads])
   test('store: ' + name, exe, suite: ['unit', 'store'], timeout: 300)
 endforeach
+test('store: remains', executable('test-store-remains', 'remains.c', include_directories: top, link_with: store_world,
+  link_args: '-Wl,--wrap=sqlite3_exec,--wrap=sqlite3_threadsafe', dependencies: [store_dep, cunit, threads]), suite: ['unit', 'store'], timeout: 300)
 test('store: no_memory', executable('test-store-no_memory', 'no_memory.c', include_directories: top, link_with: store_world,
   link_args: '-Wl,--wrap=protobuf_c_message_unpack,--wrap=malloc', dependencies: [store_dep, cunit, threads]), suite: ['unit', 'store'], timeout: 300)
 foreach name : ['holdings', 'resident']
