@@ -56,9 +56,9 @@ run_tests() {
 	logs+=("$log")
 }
 
-# share_surveyed_token: the unit tests of the node copy one token from now on (tests/unit/node/surveyed_token.h). Needs build/.
+# share_surveyed_token [FOLDER]: the unit tests of the node copy one token from now on (tests/unit/node/surveyed_token.h). Needs build/.
 share_surveyed_token() {
-	mkdir "$scratch/token" && step "a token is surveyed" env LD_PRELOAD="$prime_pool" build/tests/unit/node/test-node-surveyed-token "$scratch/token" &&
+	mkdir "$scratch/token" && step "a token is surveyed" env LD_PRELOAD="$prime_pool" "${1:-build}/tests/unit/node/test-node-surveyed-token" "$scratch/token" &&
 		export SURVEYED_TOKEN=$scratch/token
 }
 
