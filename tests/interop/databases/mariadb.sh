@@ -23,6 +23,7 @@ write_settings() {
 		log_error = $PWD/log.err
 		skip_networking
 		log_bin = binary
+		innodb_page_size = ${page_size:-16k}
 		innodb_log_file_size = 8M
 		innodb_buffer_pool_size = 32M
 		innodb_encryption_rotation_iops = 10000
@@ -118,6 +119,11 @@ await_check() {
 	count=$(get_status checks)
 	sql "SET GLOBAL craton_check_now = ON"
 	until_true "a check ends" has_checked "$count"
+}
+check_server() { # check_server MASTER-VERSION
+	check_tables
+	await_check
+	check_equal "the master version and error" "$(get_status master_version)/$(get_status last_error)" "$1/"
 }
 has_checked() { (($(get_status checks) > $1)); }
 is_waiting() { grep -q "waiting for the slot" log.err; }

@@ -16,7 +16,6 @@ from clusters import PATIENCE_SECONDS, Trouble, must, read, run, until, write
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from part_slot import FIRST_KMIP_RELEASE, build_release
 from tls_errors import suppress_tls_errors
 from ttlv import aes_attributes, create, must_equal
 from world import BUILD, begin, passed
@@ -237,20 +236,6 @@ def check_host_policy(world):
     del os.environ["OPENSSL_CONF"]
     must_equal([suite for suite in LEGACY_SUITES if negotiate(server, suite)], list(LEGACY_SUITES[-2:]), "the suites under the host's policy")
     passed("the host's policy limits the legacy suites")
-
-
-def admin_upgrade(world):
-    world.found()
-    server = world.add_server(build=build_release(FIRST_KMIP_RELEASE))
-    before = read(server.path("kmip.conf")), read(server.path("clients.pem"))
-    command(server, "init")
-    must_equal((read(server.path("kmip.conf")), read(server.path("clients.pem"))), before, "the files after a repeated init")
-    must("groups are off" in command(server, "client", "add", "second", "--group", "a b"), "no warning without groups")
-    must_equal(list_clients(server), [("db", "db"), ("second", "a b")], "the clients")
-
-    command(server, "client", "remove", "db")
-    must_equal([find_keys(server, server.context), find_keys(server, load_client(server, "clients/second"))], [None, []], "the older server's clients")
-    passed(f"a server of {FIRST_KMIP_RELEASE} keeps its settings, and reads the annotated file")
 
 
 def check_failed_renewal(world):

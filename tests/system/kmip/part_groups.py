@@ -4,9 +4,7 @@ import re
 
 import ttlv
 from clusters import must, read, read_json, run, write
-from part_slot import FIRST_KMIP_RELEASE, build_release, open_gate, replace_node
-from ttlv import (INVALID_FIELD, ITEM_NOT_FOUND, PASSWORD, TEXT, act, attribute, must_equal, must_refuse, named, register_key,
-                  register_secret)
+from ttlv import ITEM_NOT_FOUND, PASSWORD, act, must_equal, must_refuse, named, register_key, register_secret
 from world import BUILD, passed
 
 
@@ -108,7 +106,7 @@ def paste_certificate(server, file_name, common_name):
 
 
 def check_unchosen_groups(operator):
-    """A script of release 0.4.0 appends a replica's certificate to the file."""
+    """A script appends a replica's certificate to the file."""
     server = operator.server
     paste_certificate(server, "pasted", "pasted")
     operator.run("client", "add", "reader", "--group", "shared")
@@ -152,32 +150,3 @@ def groups(world):
         check_assignment(world, operator, db, web)
     check_unchosen_groups(operator)
     check_pasted_namesake(operator)
-
-
-def groups_upgrade(world):
-    released = build_release(FIRST_KMIP_RELEASE)
-    cluster = world.found(released)
-    old, operator = world.add_server(build=released), Operator(world.add_server())
-    inherited = old.create_key("inherited")
-    operator.run("client", "add", "web", expected="1 object without a group")
-    item = register_key(os.urandom(32), named("main"))
-
-    with old.connect() as anyone, operator.connect("db") as db, operator.connect("web") as web:
-        uid = db.make(item)
-        anyone.batch(act("Activate", uid), act("AddAttribute", uid, attribute("x-note", TEXT, "old")))
-        must_equal((db.locate(), web.locate()), ([inherited, uid], [inherited]), "the keys after an old server's changes")
-        must_refuse([ITEM_NOT_FOUND], web.get, uid)
-        must_refuse([INVALID_FIELD], web.call, item)
-        Operator(old).run("assign", "inherited", "--group", "db", "--force", expected="groups = yes")
-        passed(f"groups work on nodes of {FIRST_KMIP_RELEASE}, and a server of that release keeps the owner")
-
-    for node in cluster.nodes:
-        replace_node(cluster, node, BUILD)
-    open_gate(cluster)
-    with operator.connect("web") as web:
-        web.make(item)
-
-    world.save_backup()
-    world.restore_backup()
-    must_equal(operator.column("group"), ["db", "db", "web"], "the owners after a restore")
-    passed("after the upgrade two groups share a name, and the owners survive a restore")

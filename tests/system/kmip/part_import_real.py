@@ -1,12 +1,11 @@
-"""The parts for `craton-kmip import` from real servers: PyKMIP's, and craton-kmip of this build and of the latest release."""
+"""The parts for `craton-kmip import` from real servers: PyKMIP's, and another craton-kmip."""
 import os
 import sys
 
 import ttlv
 from part_import import VALUE, Importer
-from part_slot import FIRST_KMIP_RELEASE, build_release
 from ttlv import TEXT, attribute, must_equal, named
-from world import BUILD, World, passed
+from world import World, passed
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/benchmarks"))
 
@@ -85,23 +84,20 @@ def import_pykmip(world):
     passed("Barbican and libmongocrypt open what they have stored there, also after a restore")
 
 
-def move_from_craton(old, server, released):
-    old.found(released)
-    sources = [old.add_server(build=build) for build in (released, BUILD)]
-    with sources[0].connect() as theirs, server.connect() as ours:
+def move_from_craton(old, server):
+    old.found()
+    source = old.add_server()
+    importer = Importer(server, source.port, source.files)
+    with source.connect() as theirs, server.connect() as ours:
         fill_with_states(theirs)
-        for source in sources:
-            theirs.make(ttlv.register_secret(VALUE, ttlv.SEED, attribute("x-a", TEXT, "b"), attribute("x-a", TEXT, "c")))
-            Importer(server, source.port, source.files).run()
-            compare_objects(theirs, ours, theirs.locate())
-        passed(f"the objects of craton-kmip {FIRST_KMIP_RELEASE} and of this build arrive with all their attributes")
+        theirs.make(ttlv.register_secret(VALUE, ttlv.SEED, attribute("x-a", TEXT, "b"), attribute("x-a", TEXT, "c")))
+        importer.run()
+        compare_objects(theirs, ours, theirs.locate())
+        passed("the objects of another craton-kmip arrive with all their attributes")
 
         closed = theirs.make(ttlv.create(ttlv.aes_attributes(), attribute("Sensitive", ttlv.BOOLEAN, 1)))
-        must_equal(Importer(server, sources[0].port, sources[0].files).outcomes(status=1)[closed], "failed", "a closed key")
-
-    server.create_key("new")
-    print(Importer(sources[1], server.port, server.files).run(status=1, says="craton cluster upgrade"))
-    passed("a closed key stays, and an import into a cluster of the latest release is refused")
+        must_equal(importer.outcomes(status=1)[closed], "failed", "a closed key")
+    passed("a closed key stays")
 
 
 def import_craton(world):
@@ -109,6 +105,6 @@ def import_craton(world):
     old = World(f"{world.folder}/old")
     os.mkdir(old.folder)
     try:
-        move_from_craton(old, world.add_server(), build_release(FIRST_KMIP_RELEASE))
+        move_from_craton(old, world.add_server())
     finally:
         old.close()

@@ -3,7 +3,6 @@ import os
 import threading
 
 import imitations
-import part_slot
 import pykmip_client
 from clusters import PATIENCE_SECONDS, must, read
 from cryptography import x509
@@ -12,7 +11,7 @@ from kmip.core import enums
 from kmip.pie.objects import OpaqueObject, X509Certificate
 from odd_server import encode_key
 from ttlv import BYTES, CBC, INVALID_FIELD, OPAQUE, STRUCTURE, act, aes_attributes, attribute, create, field, must_equal, must_refuse, named
-from world import BUILD, begin, passed
+from world import begin, passed
 
 VALUE_SIZE_MAX = 65536
 ROTATIONS = 8
@@ -109,23 +108,3 @@ def objects(world):
     check_concurrent_rekeys(server)
     check_import_after_rekey(server)
     check_oversized_keys(server)
-
-
-def rekey_upgrade(world):
-    released = part_slot.build_release(part_slot.FIRST_KMIP_RELEASE)
-    cluster = world.found(released)
-    with world.add_server(build=released).connect() as older, world.add_server().connect() as kmip:
-        old = older.make(create(aes_attributes(), named("rotated")))
-        value = older.get(old)
-        message = must_refuse([ILLEGAL_OPERATION], kmip.call, act("ReKey", old))
-        must("craton cluster upgrade" in message, f"the refusal names no remedy: {message}")
-
-        for node in cluster.nodes:
-            part_slot.replace_node(cluster, node, BUILD)
-        part_slot.open_gate(cluster)
-
-        new = kmip.make(act("ReKey", old))
-        older.call(act("Activate", new))
-        must_equal((older.locate(named("rotated")), older.get(old), older.get(new)), ([new], value, kmip.get(new)), "the older server's keys")
-        must_equal(kmip.make(act("ReKey", old)), new, "the repeated ReKey")
-    passed("a name moves only after `craton cluster upgrade`, and the older server then uses both keys")

@@ -1,4 +1,4 @@
-"""The parts about each kind of KMIP object, with its group and identifier, in the nodes: `craton key`, lost disks, and the latest release."""
+"""The parts about each kind of KMIP object, with its group and identifier, in the nodes: `craton key`, and lost disks."""
 import json
 import os
 import re
@@ -7,15 +7,13 @@ import ssl
 
 from clusters import must, read, read_json, run
 from joining import Hosts, Joining
-from part_slot import FIRST_KMIP_RELEASE, build_release, open_gate, replace_node
 from part_trail import add_client
-from ttlv import (AES, BYTES, CBC, ENUMERATION, INTEGER, INVALID_FIELD, ITEM_NOT_FOUND, PASSWORD, RAW, SYMMETRIC_KEY, TEXT, act, aes_attributes,
-                  attribute, field, get_attributes, key_block, must_equal, must_refuse, named, register_key, register_secret, revoke, structure)
+from ttlv import (AES, BYTES, ENUMERATION, INTEGER, PASSWORD, RAW, SYMMETRIC_KEY, act, aes_attributes, attribute, field, get_attributes, key_block,
+                  must_equal, named, register_key, register_secret, structure)
 from world import BUILD, passed
 
 CERTIFICATE, PUBLIC_KEY, PRIVATE_KEY, OPAQUE_OBJECT = 1, 3, 4, 8  # Object Types
-RSA, ECDSA, X_509, PKCS_1, NO_PADDING = 4, 6, 1, 3, 1
-FEATURE_NOT_SUPPORTED = 8  # a Result Reason
+RSA, ECDSA, X_509, PKCS_1 = 4, 6, 1, 3
 
 # The objects' names, and their types in `craton key list`. The objects in BASIC_TYPES have records of format 1.
 BASIC_TYPES = {"key": "aes-256", "secret": "secret-data"}
@@ -128,6 +126,17 @@ def check_taken_identifier(world, kmip):
     kmip.call(act("Destroy", "db/1"))
 
 
+def check_master_key(world, kmip):
+    world.run(f"{BUILD}/craton", "key", "create", "master")
+    uid = kmip.make(import_key("db/3", "master"))
+    before = read_objects(kmip)
+    world.admin("key", "destroy", "master", "--version", "all", "--yes")
+    must_equal(read_objects(kmip), before, "the objects beside the destroyed master key")
+
+    kmip.call(act("Destroy", uid))
+    passed("an imported key with the name of a master key is none of its versions")
+
+
 def records(world):
     groups = TwoGroups(world)
     check_listing(world, groups)
@@ -143,6 +152,8 @@ def records(world):
         world.admin("key", "undelete", name)
     groups.check_unchanged()
     passed("`key destroy` and `key undelete` take one group's objects and bring them back unchanged")
+
+    check_master_key(world, groups.clients["db"])
 
 
 # ---- lost disks
@@ -199,97 +210,3 @@ def lost_disks(world):
         world.admin("key", "undelete", uids[0])
     groups.check_unchanged()
     passed("with approvals on, `key undelete` brings back the objects that were destroyed before the backup")
-
-
-# ---- the latest release
-
-def list_operations(uid):
-    """Every operation of release 0.4.0 on one object, without Destroy, in an order in which all succeed for an AES key."""
-    parameters = structure("CryptographicParameters", field("BlockCipherMode", ENUMERATION, CBC), field("PaddingMethod", ENUMERATION, NO_PADDING))
-    block = parameters + field("Data", BYTES, bytes(16)) + field("IVCounterNonce", BYTES, bytes(16))
-    return [act("Get", uid), get_attributes(uid), act("GetAttributeList", uid), act("AddAttribute", uid, attribute("x-note", TEXT, "a")),
-            act("ModifyAttribute", uid, attribute("x-note", TEXT, "b")), act("DeleteAttribute", uid, field("AttributeName", TEXT, "x-note")),
-            act("ModifyAttribute", uid, named(f"renamed-{uid}")), act("Activate", uid), act("Encrypt", uid, block), act("Decrypt", uid, block), revoke(uid)]
-
-
-def check_before_gate(world, server, db, web, visible):
-    """`visible` has the identifiers that web may find."""
-    before = read_objects(db)
-    for item in list_extended_items(server, "db").values():
-        message = must_refuse([FEATURE_NOT_SUPPORTED], db.call, item)
-        must("craton cluster upgrade" in message, f"the refusal has no advice: {message}")
-
-    must_refuse([INVALID_FIELD], web.call, list_basic_items()["key"])
-    must_refuse([ITEM_NOT_FOUND], db.get, "db/1")
-    must_equal((read_objects(db), web.locate()), (before, visible), "the objects after the refusals")
-
-    output = world.admin("key", "show", "db/1", succeeds=False)
-    must("there is no key db/1" in output, f"`key show` of a missing key: {output}")
-
-
-def check_older_server(old, extended):
-    for name, uids in extended.items():
-        must_equal(old.locate(named(name)), [], f"Locate of {name}")
-        must_refuse([INVALID_FIELD], old.call, register_key(os.urandom(32), aes_attributes(), named(name)))
-        for uid in uids:
-            for item in (*list_operations(uid), act("Destroy", uid)):
-                must_refuse([ITEM_NOT_FOUND], old.call, item)
-
-
-def check_older_craton(world, released, db):
-    program = [f"{released}/craton", "-c", f"{world.cluster.folder}/admin.conf", "key"]
-    must(re.search(r" imported .* kmip:pre-active ", world.run(*program, "list")), "the imported key is not listed with its state")
-    for name in TYPES.keys() - BASIC_TYPES.keys():
-        for verb in ("retire", "rotate", "convert"):
-            world.run(*program, verb, name, succeeds=False)
-
-    world.run(*program, "create", "master")
-    uid = db.make(import_key("db/3", "master"))
-    before = read_objects(db)
-    world.run(*program, "rotate", "master")
-    world.run(*program, "destroy", "master", "--version", "all", "--yes", succeeds=False)
-    world.admin("key", "destroy", "master", "--version", "all", "--yes")
-    must_equal(read_objects(db), before, "the objects beside the destroyed master key")
-    db.call(act("Destroy", uid))
-
-
-def check_owner_stays(old, db, web, basic):
-    for name, (uid,) in basic.items():
-        value = db.get(uid)
-        for item in list_operations(uid):
-            if name == "key" or item[0] not in ("Encrypt", "Decrypt"):
-                old.call(item)
-                must_refuse([ITEM_NOT_FOUND], web.get, uid)
-                must_equal(db.get(uid), value, f"{name} after {item[0]}")
-
-
-def mixed(world):
-    released = build_release(FIRST_KMIP_RELEASE)
-    cluster = world.found(released)
-    old, server = world.add_server(build=released).connect(), world.add_server()
-    db, web = server.connect(), add_client(server, "web", "web")
-    value = os.urandom(32)
-    older = [old.make(register_key(value, aes_attributes(), named("older"))), old.make(register_secret(value, PASSWORD))]
-    basic = store_items(db, list_basic_items())
-
-    check_before_gate(world, server, db, web, older)
-    for node in cluster.nodes:
-        replace_node(cluster, node, BUILD)
-        check_before_gate(world, server, db, web, older)
-        cluster.until("all nodes have the same directory", cluster.is_in_step)
-    passed(f"with three, two, one and no node of {FIRST_KMIP_RELEASE}, groups hold and new kinds of object get a clear refusal")
-
-    open_gate(cluster)
-    store_items(web, list_basic_items())
-    extended = store_extended(server, db, "db")
-    before = read_objects(db)
-    check_older_server(old, extended)
-    keys = json.loads(world.admin("key", "list", "--json"))["keys"]
-    check_older_server(old, {key["label"]: [key["object"]] for key in keys if key["label"] in extended})
-    check_older_craton(world, released, db)
-    must_equal(read_objects(db), before, f"the objects after the programs of {FIRST_KMIP_RELEASE}")
-    passed(f"neither the server nor `craton` of {FIRST_KMIP_RELEASE} changes a new kind of object")
-
-    check_owner_stays(old, db, web, basic)
-    must_equal({kmip.get(uid) for kmip in (old, db, web) for uid in older}, {value}, f"the objects of {FIRST_KMIP_RELEASE}")
-    passed("an object keeps its group through that server's changes, and that server's objects stay readable")

@@ -8,7 +8,6 @@ import subprocess
 from ceph_gateway import CephGateway
 from clusters import PATIENCE_SECONDS, must, read, run, until, write
 from part_outages import IMPATIENT, add_key, await_isolation, begin_request, check_waiting, end_request, kill_nodes, start_nodes
-from part_slot import FIRST_KMIP_RELEASE, build_release
 from servers import ACTIVATE, Server
 from tls_errors import suppress_tls_errors
 from ttlv import Refused, act, aes_attributes, create, locate, must_equal, named, read_material
@@ -27,7 +26,7 @@ def is_closed(kmip):
 class Database:
     """A server that is the only client of the slot `db`, and has one key."""
 
-    def __init__(self, world, settings="", library=None):
+    def __init__(self, world, settings=""):
         self.world, self.folder = world, f"{world.folder}/db"
         self.conf = f"{self.folder}/craton.conf"
         world.admin("slot", "create", "--label", "db", "--allow", "none")
@@ -35,9 +34,6 @@ class Database:
         write(self.conf, read(self.conf) + settings)
 
         self.server = Server(f"{world.folder}/server", BUILD, self.conf, world.cluster.environment["CRATON_PIN"])
-        if library:
-            path = self.server.path("kmip.conf")
-            write(path, read(path).replace("[slot]\n", f"[slot]\nmodule = {library}\n"))
         world.servers.append(self.server)
         self.uid, self.value = add_key(self.server.start(), "master")
 
@@ -231,9 +227,8 @@ def check_expired_nodes(world, database):
 
 
 def refused_certificate(world):
-    """The library is that of an earlier release, which the server must not need for the cause."""
     world.found()
-    database = Database(world, PATIENT, f"{build_release(FIRST_KMIP_RELEASE)}/libcraton-pkcs11.so")
+    database = Database(world, PATIENT)
     world.admin("client", "remove", "db", "--yes", "--force")
     database.check_episode("is revoked", database.issue_files)
     passed("with a revoked certificate, connections are closed even while the library waits")

@@ -1,20 +1,21 @@
-"""The parts about KMIP objects beside the rest of the product: PKCS#11 programs, `craton key`, and older releases."""
+"""The parts about KMIP objects beside the rest of the product: PKCS#11 programs, `craton key`, and the latest release."""
 import functools
 import os
+import shutil
 import signal
 import subprocess
 
 import imitations
 from clusters import must, run, write
 from part_outages import add_key
-from ttlv import (ACTIVE, DEACTIVATED, GENERAL_FAILURE, ITEM_NOT_FOUND, PASSWORD, PERMISSION_DENIED, TEXT, act, aes_attributes,
-                  attribute, create, must_equal, must_refuse, named, register_key, register_secret, revoke)
+from part_trail import check_export, check_life
+from ttlv import (DEACTIVATED, ITEM_NOT_FOUND, PASSWORD, PERMISSION_DENIED, TEXT, act, aes_attributes, attribute, create, must_equal, must_refuse,
+                  named, register_key, register_secret, revoke)
 from world import BUILD, Clients, passed
 
 MODULE = f"{BUILD}/libcraton-pkcs11.so"
 SENSITIVE, NOT_EXTRACTABLE = 0x16, 0x17  # Result Reasons of KMIP 1.4
-LATEST_RELEASE, RELEASE_BEFORE_KMIP = "0.5.0", "0.3.0"
-FIRST_KMIP_RELEASE = "0.4.0"  # It has no groups, and only symmetric keys and Secret Data.
+LATEST_RELEASE = "0.6.0"
 UPGRADE_CLIENTS = imitations.PgTde, imitations.LibmongocryptOpaque, imitations.MongoDbDelegated  # for keys, Secret Data and encryption
 
 
@@ -143,6 +144,16 @@ def exchange_keys(servers, values):
                 must_equal(kmip.get(uid), value, f"the key that {server.program} reads")
 
 
+def check_released_library(world, released):
+    """The server prefers the library beside it."""
+    mixed = f"{world.folder}/mixed"
+    os.mkdir(mixed)
+    shutil.copy(f"{BUILD}/craton-kmip", mixed)
+    shutil.copy(f"{released}/libcraton-pkcs11.so", mixed)
+    check_life(world, world.add_server(build=mixed))
+    passed(f"the server works with the library of {LATEST_RELEASE}")
+
+
 def release(world):
     released = build_release(LATEST_RELEASE)
     cluster = world.found(released)
@@ -173,21 +184,6 @@ def release(world):
         clients.end_all(clients.begin_all(clients.load_all))
     passed(f"the server is upgraded and goes back, and the clients find the keys of all their {sum(clients.rounds.values())} turns")
 
-
-def gate(world):
-    cluster = world.found(build_release(RELEASE_BEFORE_KMIP))
-    server, item = world.add_server(), register_key(os.urandom(32), aes_attributes(), named("key"))
-    for node in (None, *cluster.nodes):
-        if node:
-            replace_node(cluster, node, BUILD)
-        with server.connect() as kmip:
-            for each in (item, create(aes_attributes()), register_secret(b"secret", PASSWORD)):
-                message = must_refuse([GENERAL_FAILURE], kmip.call, each)
-                must("upgrade" in message, f"the refusal does not say what to do: {message}")
-    passed(f"with three, two, one and no node of {RELEASE_BEFORE_KMIP}, the closed gate gives a refusal: {message}")
-    open_gate(cluster)
-    with server.connect() as kmip:
-        uid = kmip.make(item)
-        kmip.call(act("Activate", uid))
-        must_equal((kmip.locate(), kmip.attributes(uid, "State")), ([uid], {"State": ACTIVE}), "the only key")
-    passed("the same server works when the gate has opened")
+    check_released_library(world, released)
+    check_export(world, BUILD, released)
+    passed("both releases verify each other's exports with the names of KMIP clients")

@@ -4,12 +4,10 @@ import hashlib
 import json
 import os
 import pathlib
-import shutil
 import signal
 
 import ttlv
 from clusters import must, read, run, write
-from part_slot import FIRST_KMIP_RELEASE, build_release, open_gate, replace_node
 from ttlv import (BYTES, ENUMERATION, ITEM_NOT_FOUND, PASSWORD, act, aes_attributes, field, must_equal, must_refuse, named, register_key,
                   register_secret)
 from world import BUILD, passed
@@ -185,25 +183,26 @@ def trail(world):
     passed("the log names the clients, and an export with a changed name fails to verify")
 
 
-def check_life(server, name):
+def check_life(world, server):
     """Takes a key from Register to Destroy, with one refusal."""
     value = os.urandom(32)
     with server.connect() as kmip:
-        uid = kmip.make(register_key(value, aes_attributes(), named(name)))
+        uid = kmip.make(register_key(value, aes_attributes(), named("life")))
         must_equal((kmip.get(uid), read_digest(kmip, uid)), (value, hashlib.sha256(value).digest()), "the value and its Digest")
         kmip.call(act("Destroy", uid))
         must_refuse([ITEM_NOT_FOUND], kmip.get, uid)
 
     for line in (f"client=db operation=destroy object={uid}", f"client=db operation=get object={uid} outcome=not-found"):
         must(line in server.log(), f"the log lacks: {line}")
+    must_equal(list_actions(world, "life"), ["digest", "object.destroy", "object.import", "read"], "the records that name the client")
 
 
 def list_actions(world, name):
     return sorted(action for action, label, _ in count_calls(world, "db") if label == name)
 
 
-def check_minority(world, server):
-    cluster = world.cluster
+def trail_minority(world):
+    cluster, server = world.found(), world.add_server()
     with server.connect() as kmip:
         uid = kmip.make(register_key(os.urandom(32), aes_attributes(), named("minority")))
         cluster.settle()
@@ -216,39 +215,3 @@ def check_minority(world, server):
     cluster.settle()
     must_equal(list_actions(world, "minority"), ["kmip.get", "object.import"], "the records")
     passed("a refusal needs no majority, and reaches the trail afterwards")
-
-
-def trail_upgrade(world):
-    released = build_release(FIRST_KMIP_RELEASE)
-    cluster = world.found(released)
-    server = world.add_server()
-    check_life(server, "old-nodes")
-    check_trail(world, "db")
-    passed(f"with nodes of {FIRST_KMIP_RELEASE}, the log names the client")
-
-    value = os.urandom(72)
-    with world.add_server(build=released).connect() as old, server.connect() as new:
-        must_equal(read_digest(old, old.make(register_closed_hmac_key(value))), hashlib.sha256(value).digest(), "the older server's Digest")
-        check_long_hmac_key(new, value)
-
-    for node in cluster.nodes:
-        replace_node(cluster, node, BUILD)
-    check_life(server, "closed-gate")
-    must_equal(list_actions(world, "closed-gate"), ["digest", "read"], "the named records before the upgrade")
-
-    open_gate(cluster)
-    check_life(server, "open-gate")
-    must_equal(list_actions(world, "open-gate"), ["digest", "object.destroy", "object.import", "read"], "the named records after it")
-    check_export(world, BUILD, released)
-    passed("changes name the client after the upgrade, and both releases verify each other's exports")
-
-    # The server prefers the library beside it.
-    mixed = f"{world.folder}/mixed"
-    os.mkdir(mixed)
-    shutil.copy(f"{BUILD}/craton-kmip", mixed)
-    shutil.copy(f"{released}/libcraton-pkcs11.so", mixed)
-    check_life(world.add_server(build=mixed), "old-library")
-    must_equal(list_actions(world, "old-library"), [], "the named records")
-    passed(f"the server works with the library of {FIRST_KMIP_RELEASE}")
-
-    check_minority(world, server)

@@ -20,12 +20,15 @@ class Server:
         self.folder, self.program, self.process = folder, f"{build}/craton-kmip", None
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
-        os.mkdir(folder, 0o700)
-        run([self.program, "init", "-c", self.path("kmip.conf"), "--listen", f"127.0.0.1:{self.port}", "--keys", keys],
-            env=os.environ | {"CRATON_CONF": conf, "CRATON_PIN": pin})
+        self.make_files(conf, pin, keys)
         self.files = ttlv.TlsFiles(self.path("server.pem"), self.path("clients/db.pem"), self.path("clients/db.key"))
         self.context = ttlv.make_tls_context(self.files)
         write(self.path("log"), "")
+
+    def make_files(self, conf, pin, keys):
+        os.mkdir(self.folder, 0o700)
+        run([self.program, "init", "-c", self.path("kmip.conf"), "--listen", f"127.0.0.1:{self.port}", "--keys", keys],
+            env=os.environ | {"CRATON_CONF": conf, "CRATON_PIN": pin})
 
     def path(self, name):
         return f"{self.folder}/{name}"
