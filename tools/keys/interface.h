@@ -37,8 +37,8 @@
 #define CK_CRATON_BACKUP_HAS 3UL
 
 /* A computed attribute of a KMIP object: the SHA-256 of its CKA_VALUE, or of an RSA private key in
- * the DER of PKCS #1. It is empty for other private keys, and if the client may not read the value.
- * Nodes of release 0.4.0 and earlier do not have it. */
+ * the DER of PKCS #1. It is empty for other private keys, and if the client may not read the
+ * value. */
 #define CKA_CRATON_KMIP_DIGEST (CKA_VENDOR_DEFINED | 0x03720018UL)
 
 /* The length of the longest name that set_kmip_client accepts, in bytes. */
@@ -47,7 +47,7 @@
 /* The length of the longest recipient that record_export accepts, in bytes. */
 #define CK_CRATON_RECIPIENT_MAX 400
 
-/* A result of get_exposure: the call has failed, or its node is of release 0.5.0 or earlier. */
+/* A result of get_exposure: the call has failed. */
 #define CK_CRATON_EXPOSURE_UNKNOWN 0UL
 
 /* Only the node's token has had the key's value. */
@@ -79,8 +79,8 @@ struct craton_functions {
 	 * With get_pin_generation, check_pin and check_settings, such a process can find out
 	 * whether it could log in again after a restart. */
 
-	/* Stores a number in *generation that changes whenever one of the slot's PINs changes. A
-	 * node of release 0.3.0 or earlier gives 0. The call leaves no audit record. */
+	/* Stores a number in *generation that changes whenever one of the slot's PINs changes. The
+	 * call leaves no audit record. */
 	CK_RV (*get_pin_generation)(CK_SESSION_HANDLE session, CK_ULONG *generation);
 
 	/* Checks the user's PIN without changing the application's login state. In all other
@@ -109,7 +109,7 @@ struct craton_functions {
 	/* Has a member count the action kmip.`operation` in the audit trail, for the session's KMIP
 	 * client. `refusal` is the outcome, or empty for a success. `object` may be
 	 * CK_INVALID_HANDLE. The user must be logged in. The call needs no majority, and gives up
-	 * after two seconds. It fails on a node of release 0.4.0 or earlier. */
+	 * after two seconds. */
 	CK_RV (*report_kmip_result)(CK_SESSION_HANDLE session, const char *operation,
 	                            CK_OBJECT_HANDLE object, const char *refusal,
 	                            const char *detail);
@@ -137,8 +137,7 @@ struct craton_functions {
 
 	/* Calls `visit` with a hash of 16 bytes for each name of an object that was destroyed in
 	 * the slot, as far as the cluster still knows (common/audit/destroyed_names.h). A hash may
-	 * come twice. `visit` must not call the library. The user must be logged in. The function
-	 * returns CKR_FUNCTION_NOT_SUPPORTED if all nodes are of release 0.5.0 or earlier. */
+	 * come twice. `visit` must not call the library. The user must be logged in. */
 	CK_RV (*list_destroyed)(CK_SESSION_HANDLE session,
 	                        void (*visit)(void *context, const CK_BYTE *hash), void *context);
 };

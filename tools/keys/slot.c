@@ -2,8 +2,13 @@
 #include "tools/keys/slot.h"
 #include <dlfcn.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define FIND_STEP 256 /* handles */
+
+/* The minor versions of the vendor interface and of the library in KEY_LIBRARY_RELEASE_MIN. */
+static constexpr CK_BYTE INTERFACE_MINOR_MIN = 3;
+static constexpr CK_BYTE LIBRARY_MINOR_MIN = 6;
 
 /* Older headers of p11-kit lack this type. */
 #if CRYPTOKI_VERSION_MAJOR < 3
@@ -24,7 +29,20 @@ const struct craton_functions *key_slot_find_interface(void *library)
 	CK_INTERFACE *found = NULL;
 	if (!get_interface || get_interface(name, NULL, &found, 0) != CKR_OK || !found)
 		return NULL;
-	return found->pFunctionList;
+
+	const struct craton_functions *functions = found->pFunctionList;
+	return functions->version.minor >= INTERFACE_MINOR_MIN ? functions : nullptr;
+}
+
+bool key_slot_library_is_too_old(CK_FUNCTION_LIST *p11)
+{
+	static const char manufacturer[] = "Craton                          ";
+	CK_INFO info;
+	static_assert(sizeof manufacturer - 1 == sizeof info.manufacturerID);
+
+	return p11->C_GetInfo(&info) == CKR_OK &&
+	       memcmp(info.manufacturerID, manufacturer, sizeof info.manufacturerID) == 0 &&
+	       info.libraryVersion.major == 0 && info.libraryVersion.minor < LIBRARY_MINOR_MIN;
 }
 
 CK_RV key_slot_synchronize(const struct key_slot *slot, bool waits)
@@ -96,7 +114,7 @@ CK_RV key_slot_detect_kmip(const struct key_slot *slot, CK_OBJECT_HANDLE object,
 CK_RV key_slot_list_destroyed(const struct key_slot *slot,
                               void (*visit)(void *context, const CK_BYTE *hash), void *context)
 {
-	if (!slot->craton || slot->craton->version.minor < 3)
+	if (!slot->craton)
 		return CKR_FUNCTION_NOT_SUPPORTED;
 
 	CK_RV rv = key_slot_synchronize(slot, true);

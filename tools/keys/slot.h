@@ -27,16 +27,23 @@
 struct key_slot {
 	CK_FUNCTION_LIST *p11;
 
-	/* Craton's vendor interface. It is NULL for another vendor's module, for a proxy, and for
-	 * Craton's library of release 0.3.0 or earlier. */
+	/* Craton's vendor interface. It is NULL for another vendor's module, and for a proxy. */
 	const struct craton_functions *craton;
 
 	CK_SESSION_HANDLE session;
 };
 
-/* Returns Craton's vendor interface of a PKCS#11 module, or NULL if the module does not have it.
- * `library` is the module's handle from dlopen. */
+/* The oldest release of Craton's library with which the programs work. */
+#define KEY_LIBRARY_RELEASE_MIN "0.6.0"
+
+/* Returns Craton's vendor interface of a PKCS#11 module, or NULL if the module lacks any of its
+ * functions. `library` is the module's handle from dlopen. */
 const struct craton_functions *key_slot_find_interface(void *library);
+
+/* Returns true if the initialised module `p11` is Craton's library of a release before
+ * KEY_LIBRARY_RELEASE_MIN. A program refuses it, because it would otherwise take the library for
+ * another vendor's module, and wait neither for a current view nor for a backup. */
+bool key_slot_library_is_too_old(CK_FUNCTION_LIST *p11);
 
 /* Brings this process's view of the slot up to date, by calling `synchronize` of
  * tools/keys/interface.h. If `waits` is true, the call waits for a majority of the cluster. A
@@ -76,6 +83,6 @@ CK_RV key_slot_read(const struct key_slot *slot, CK_OBJECT_HANDLE object, CK_ATT
 CK_RV key_slot_detect_kmip(const struct key_slot *slot, CK_OBJECT_HANDLE object, bool *is_kmip);
 
 /* Calls list_destroyed of Craton's vendor interface, after the slot's view has become current.
- * Returns CKR_FUNCTION_NOT_SUPPORTED if the module lacks that function. */
+ * Returns CKR_FUNCTION_NOT_SUPPORTED if the module lacks that interface. */
 CK_RV key_slot_list_destroyed(const struct key_slot *slot,
                               void (*visit)(void *context, const CK_BYTE *hash), void *context);

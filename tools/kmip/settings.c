@@ -131,7 +131,7 @@ enum err kmip_settings_open_library(const struct kmip_settings *settings,
 		return complain(
 			complaint, ERR_CONFIG,
 			"%s lacks the vendor interface; [slot] module must name " LIBRARY_NAME
-			" of this release or a later one",
+			" of release " KEY_LIBRARY_RELEASE_MIN " or later",
 			path);
 	return key_explain(token_library_start(out->p11, NULL, TOKEN_LOCKING_THREADS), complaint,
 	                   "the library cannot start");

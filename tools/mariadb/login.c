@@ -15,7 +15,6 @@
 #define PIN_FILE_SIZE_MAX 1024
 #define DOCTOR "run `craton doctor` as the server's user"
 #define BAD_SETTINGS "craton.conf or one of its TLS files is missing, unreadable or wrong; " DOCTOR
-#define HOUR_S 3600
 
 static const struct known_result {
 	CK_RV rv;
@@ -88,7 +87,14 @@ bool login_load_module(struct slot_login *login, struct failure *failure)
 		&(CK_C_INITIALIZE_ARGS){ .flags = CKF_OS_LOCKING_OK });
 	if (rv == CKR_GENERAL_ERROR)
 		return FAIL(failure, "C_Initialize failed: " BAD_SETTINGS);
-	return login_check_result(login, "C_Initialize", rv, failure);
+	if (!login_check_result(login, "C_Initialize", rv, failure))
+		return false;
+
+	if (key_slot_library_is_too_old(login->slot.p11))
+		return FAIL(failure,
+		            "%s is older than release " KEY_LIBRARY_RELEASE_MIN "; upgrade it",
+		            settings->module);
+	return true;
 }
 
 static bool has_label(const CK_TOKEN_INFO *token, const char *label)
@@ -183,24 +189,25 @@ static bool read_pin(const char *path, char *buffer, struct scan *pin, struct st
 	return true;
 }
 
-/* Where the slot does not tell that its PIN has changed, an accepted PIN is sent again each hour,
- * and a rejected one never. */
-static CK_ULONG read_pin_stamp(const struct slot_login *login)
+/* Returns 0 if the slot does not tell. */
+static CK_ULONG read_pin_generation(const struct slot_login *login)
 {
-	CK_ULONG generation = 0;
-	if (login->slot.craton &&
-	    login->slot.craton->get_pin_generation(login->slot.session, &generation) == CKR_OK &&
-	    generation)
-		return generation;
-	return login->verdict.is_rejected ? login->verdict.stamp : (CK_ULONG)(time(NULL) / HOUR_S);
+	const struct key_slot *slot = &login->slot;
+	CK_ULONG generation;
+	if (!slot->craton || slot->craton->get_pin_generation(slot->session, &generation) != CKR_OK)
+		return 0;
+	return generation;
 }
 
 static bool send_pin(struct slot_login *login, const struct scan *pin, const struct stat *file,
                      bool is_logged_in, struct failure *failure)
 {
 	struct checked_pin *last = &login->verdict;
-	CK_ULONG stamp = read_pin_stamp(login), size = (CK_ULONG)(pin->end - pin->next);
-	bool is_known = stamp == last->stamp && is_same_file(file, &last->file);
+	CK_ULONG generation = read_pin_generation(login), size = (CK_ULONG)(pin->end - pin->next);
+
+	/* Without a generation, an accepted PIN is sent again, and a rejected one is not. */
+	bool is_same_pin = generation ? generation == last->generation : last->is_rejected;
+	bool is_known = is_same_pin && is_same_file(file, &last->file);
 	if (!is_known || (!is_logged_in && !last->is_rejected)) {
 		CK_UTF8CHAR *text = (CK_UTF8CHAR *)pin->next;
 		CK_RV rv = is_logged_in
@@ -212,7 +219,7 @@ static bool send_pin(struct slot_login *login, const struct scan *pin, const str
 			return rv == CKR_USER_ALREADY_LOGGED_IN ||
 			       login_check_result(login, "C_Login", rv, failure);
 		*last = (struct checked_pin){ .file = *file,
-			                      .stamp = stamp,
+			                      .generation = generation,
 			                      .is_rejected = rv != CKR_OK };
 	}
 	return !last->is_rejected ||
@@ -277,7 +284,7 @@ bool login_check_start(struct slot_login *login, bool is_requested, struct failu
 {
 	struct failure cause;
 	if (is_requested && !login->verdict.is_rejected)
-		login->verdict.stamp = 0;
+		login->verdict.generation = 0;
 	if (login->slot.craton && login->slot.craton->check_settings() != CKR_OK)
 		return FAIL(failure, "the next start would fail: " BAD_SETTINGS);
 	if (try_pin_file(login, &cause))

@@ -13,9 +13,8 @@ struct checked_pin {
 	 * changed since. */
 	struct stat file;
 
-	/* A value that changes when the slot's PIN may have changed, as it was when the PIN was
-	 * tried. */
-	CK_ULONG stamp;
+	/* The generation of the slot's PINs when the PIN was tried, or 0 if it is unknown. */
+	CK_ULONG generation;
 
 	/* True if the slot rejected the PIN, and false if it accepted it. */
 	bool is_rejected;

@@ -3,7 +3,7 @@
  * With it, the plugin refuses a key file that is too old or belongs to another server.
  *
  * The first line has the latest version of the data keys, that version's fingerprint, and the id of
- * its master key version. Release 0.3.0 neither writes nor reads that id. The second line is a copy
+ * its master key version. A receipt of release 0.3.0 lacks that id. The second line is a copy
  * of the key file, for an administrator who has lost the original. */
 #pragma once
 #include "tools/mariadb/data_keys.h"

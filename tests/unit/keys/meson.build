@@ -1,1 +1,1 @@
-unit_programs += { 'keys': { 'needs': [keys_dep, base_dep], 'files': ['formats', 'versions'] } }
+unit_programs += { 'keys': { 'needs': [keys_dep, base_dep], 'files': ['formats', 'library', 'versions'] } }

@@ -22,7 +22,7 @@ static struct {
 	const char *pin;
 	CK_ULONG generation;
 	unsigned tries, wrong_tries;
-	bool is_logged_in, is_down, has_bad_settings, has_second_slot;
+	bool is_logged_in, is_down, has_bad_settings, has_second_slot, hides_generation;
 } token;
 
 static CK_RV get_slots(CK_BBOOL is_present, CK_SLOT_ID *slots, CK_ULONG *count)
@@ -87,7 +87,7 @@ static CK_RV get_pin_generation(CK_SESSION_HANDLE session, CK_ULONG *generation)
 {
 	(void)session;
 	*generation = token.generation;
-	return CKR_OK;
+	return token.hides_generation ? CKR_DEVICE_ERROR : CKR_OK;
 }
 
 static CK_RV check_settings(void)
@@ -120,12 +120,12 @@ static void write_pin(const char *pin)
 static void change_pin(const char *pin)
 {
 	token.pin = pin;
-	token.generation += token.generation != 0;
+	token.generation++;
 }
 
-static void start_server(const struct craton_functions *craton, CK_ULONG generation)
+static void start_server(const struct craton_functions *craton)
 {
-	token = (typeof(token)){ .pin = "first", .generation = generation };
+	token = (typeof(token)){ .pin = "first", .generation = 1 };
 	login = (struct slot_login){ .settings = { .pin_file = pin_file, .slot = "" },
 		                     .slot = { &functions, craton, 0 } };
 	write_pin("first\n");
@@ -142,7 +142,7 @@ static void expect_check(bool is_requested, const char *cause)
 
 static void unchanged_pin_is_sent_again_only_on_request(void)
 {
-	start_server(&vendor, 1);
+	start_server(&vendor);
 	expect_check(false, "");
 	CHECK_EQUAL(token.tries, 1);
 	expect_check(true, "");
@@ -151,7 +151,7 @@ static void unchanged_pin_is_sent_again_only_on_request(void)
 
 static void changed_pin_is_reported_and_tried_once(void)
 {
-	start_server(&vendor, 1);
+	start_server(&vendor);
 	change_pin("second");
 	for (int i = 0; i < TRIES_MAX; i++)
 		expect_check(i % 2, "the next start would fail: the slot rejects the PIN");
@@ -162,7 +162,7 @@ static void changed_pin_is_reported_and_tried_once(void)
 
 static void report_clears_when_the_slot_gets_the_pin_of_the_file(void)
 {
-	start_server(&vendor, 1);
+	start_server(&vendor);
 	write_pin("second");
 	expect_check(false, "rejects the PIN");
 	change_pin("second");
@@ -171,7 +171,7 @@ static void report_clears_when_the_slot_gets_the_pin_of_the_file(void)
 
 static void last_try_is_never_used(void)
 {
-	start_server(&vendor, 1);
+	start_server(&vendor);
 	for (int i = 0; i < 2 * TRIES_MAX; i++) {
 		write_pin(i % 2 ? "odd" : "even");
 		expect_check(false, i < TRIES_MAX - 1 ? "rejects the PIN" : "too many wrong PINs");
@@ -181,7 +181,7 @@ static void last_try_is_never_used(void)
 
 static void outage_keeps_the_login(void)
 {
-	start_server(&vendor, 1);
+	start_server(&vendor);
 	token.is_down = true;
 	expect_check(false, "not available");
 	CU_ASSERT(failure.is_transient);
@@ -189,27 +189,27 @@ static void outage_keeps_the_login(void)
 
 static void broken_settings_are_reported(void)
 {
-	start_server(&vendor, 1);
+	start_server(&vendor);
 	token.has_bad_settings = true;
 	expect_check(false, "the next start would fail: craton.conf");
 }
 
-static void older_node_is_asked_on_request_and_in_the_next_hour(void)
+static void only_an_accepted_pin_is_sent_again_without_a_generation(void)
 {
-	start_server(&vendor, 0);
-	login.verdict.stamp--;
+	start_server(&vendor);
+	token.hides_generation = true;
 	expect_check(false, "");
 	CHECK_EQUAL(token.tries, 2);
+
 	change_pin("second");
-	expect_check(true, "rejects the PIN");
-	login.verdict.stamp--;
+	expect_check(false, "rejects the PIN");
 	expect_check(true, "rejects the PIN");
 	CHECK_EQUAL(token.wrong_tries, 1);
 }
 
 static void other_module_gets_no_second_pin(void)
 {
-	start_server(NULL, 0);
+	start_server(NULL);
 	write_pin("second");
 	expect_check(true, "");
 	write_pin("");
@@ -229,7 +229,7 @@ static bool restart_with_label(const char *label)
 
 static void second_slot_never_replaces_the_first(void)
 {
-	start_server(&vendor, 1);
+	start_server(&vendor);
 	token.has_second_slot = true;
 	CU_ASSERT(restart_with_label(""));
 
@@ -269,5 +269,5 @@ TESTS_WITH("mariadb login", make_file, remove_file, SAY(pin_beyond_ascii_is_read
            SAY(changed_pin_is_reported_and_tried_once),
            SAY(report_clears_when_the_slot_gets_the_pin_of_the_file), SAY(last_try_is_never_used),
            SAY(outage_keeps_the_login), SAY(broken_settings_are_reported),
-           SAY(older_node_is_asked_on_request_and_in_the_next_hour),
+           SAY(only_an_accepted_pin_is_sent_again_without_a_generation),
            SAY(other_module_gets_no_second_pin), SAY(second_slot_never_replaces_the_first))

@@ -3,9 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The minor version of the vendor interface in the library of the previous release. */
-constexpr CK_BYTE INTERFACE_MINOR_MIN = 3;
-
 static enum err initialise_library(CK_FUNCTION_LIST *functions,
                                    const struct module_settings *settings,
                                    struct complaint *complaint)
@@ -58,7 +55,7 @@ enum err key_module_load(const char *given, const struct module_settings *settin
 	}
 
 	*craton = key_slot_find_interface(library.file);
-	if (!*craton || (*craton)->version.minor < INTERFACE_MINOR_MIN) {
+	if (!*craton) {
 		functions->C_Finalize(NULL);
 		return complain(
 			complaint, ERR_CONFIG,
