@@ -170,7 +170,7 @@ static struct bytes find_comment(struct bytes line)
 	return skip_characters((struct bytes){ sign + 1, line.size - before - 1 }, " \t");
 }
 
-/* Release 0.4.0 writes a client's name as a comment, so the first word alone does not count. */
+/* Files of 0.4.0 have a client's name as a comment, so the first word alone does not count. */
 bool client_file_is_annotation(struct bytes line)
 {
 	struct bytes words = find_comment(line);

@@ -1,5 +1,5 @@
 /* The file of a KMIP server's accepted client certificates, normally clients.pem. It may have any
- * form that key_file_read accepts. Comment lines, which release 0.4.0 skips, annotate it:
+ * form that key_file_read accepts. Comment lines annotate it:
  *
  *     # craton-kmip-client sha256=FINGERPRINT name=NAME group=GROUP
  *     # craton-kmip-removed sha256=FINGERPRINT name=NAME group=GROUP

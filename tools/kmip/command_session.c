@@ -91,7 +91,7 @@ enum err command_session_check_group(const struct options *options,
 	return err;
 }
 
-/* Scripts for release 0.4.0 give no group, so its absence is never an error. */
+/* The absence of --group is never an error. */
 static void choose_only_group(const struct kmip_settings *settings, struct service_client *out)
 {
 	struct kmip_groups groups = { NULL, 0 };

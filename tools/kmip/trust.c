@@ -19,9 +19,8 @@ static bool has_namesake(const struct client_file *clients, const struct client_
 	return false;
 }
 
-/* Pasted certificates with the same Common Name share their keys, as scripts for release 0.4.0
- * expect. But they may belong to two appliances whose owner does not expect that, so the server
- * warns. */
+/* Pasted certificates with the same Common Name share their keys, as a replica needs. But they may
+ * belong to two appliances whose owner does not expect that, so the server warns. */
 static void warn_of_pasted(const struct client_file *clients, const struct client_entry *entry)
 {
 	struct shell_word name = shell_word_quote(entry->client.name);

@@ -77,6 +77,17 @@ static CK_RV get_pin_generation(CK_SESSION_HANDLE session, CK_ULONG *generation)
 	return accept_session(session);
 }
 
+static CK_RV set_kmip_client(CK_SESSION_HANDLE session, const char *, const char *)
+{
+	return accept_session(session);
+}
+
+static CK_RV report_kmip_result(CK_SESSION_HANDLE session, const char *, CK_OBJECT_HANDLE,
+                                const char *, const char *)
+{
+	return accept_session(session);
+}
+
 /* ---- reading */
 
 static bool is_visible(CK_OBJECT_HANDLE handle)
@@ -120,6 +131,27 @@ static bool is_secret(CK_ATTRIBUTE_TYPE type)
 	return type == CKA_VALUE || (type >= CKA_PRIVATE_EXPONENT && type <= CKA_COEFFICIENT);
 }
 
+static CK_RV get_unique_id(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle,
+                           char id[ID_TEXT_SIZE])
+{
+	snprintf(id, ID_TEXT_SIZE, "%032lu", handle);
+	return accept_session(session);
+}
+
+/* Unlike a node, the fake has no digest of an RSA private key. */
+static void read_digest(const struct attribute_list *object, CK_ATTRIBUTE *out)
+{
+	fake.value_reads++;
+	out->ulValueLen = 0;
+	if (attribute_list_bool(object, CKA_SENSITIVE, false) ||
+	    attribute_list_ulong(object, CKA_CLASS, CKO_DATA) == CKO_PRIVATE_KEY)
+		return;
+
+	struct bytes value = attribute_list_bytes(object, CKA_VALUE);
+	sha256(&value, 1, out->pValue);
+	out->ulValueLen = SHA256_SIZE;
+}
+
 static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle,
                             CK_ATTRIBUTE *template, CK_ULONG count)
 {
@@ -132,6 +164,11 @@ static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle,
 	if (!is_visible(handle))
 		return CKR_OBJECT_HANDLE_INVALID;
 	for (CK_ATTRIBUTE *each = template; each < template + count; each++) {
+		if (each->type == CKA_CRATON_KMIP_DIGEST) {
+			read_digest(&fake.objects[handle], each);
+			continue;
+		}
+
 		const Craton__Attribute *attribute = attribute_list_get(&fake.objects[handle],
 		                                                        each->type);
 		bool is_hidden = is_secret(each->type) &&
@@ -195,9 +232,6 @@ static bool is_successor(const struct attribute_list *key, const struct attribut
 
 static bool may_share_name(const struct attribute_list *a, const struct attribute_list *b)
 {
-	if (fake.is_at_level_4)
-		return false;
-
 	struct bytes owner_a = kmip_owner_of_object(a), owner_b = kmip_owner_of_object(b);
 	if (owner_a.size && owner_b.size && !bytes_equal(owner_a, owner_b))
 		return true;
@@ -213,8 +247,6 @@ static CK_RV check_rules(CK_OBJECT_HANDLE handle, const struct attribute_list *o
 	const struct attribute_list *old = &fake.objects[handle];
 	bool is_extended = has_extended_record(object);
 
-	if (fake.is_at_level_4 && (is_extended || id.size))
-		return CKR_ATTRIBUTE_TYPE_INVALID;
 	if (read_revision(object) != read_revision(old) + 1 || !kmip_head_of_object(object, NULL))
 		return CKR_ATTRIBUTE_VALUE_INVALID;
 	if ((id.size && !is_extended) || (old->count && is_extended != has_extended_record(old)))
@@ -279,7 +311,7 @@ static CK_RV add_object(const CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_
 	*handle = ++fake.count;
 	struct attribute_list *object = &fake.objects[*handle];
 	char id[ID_TEXT_SIZE];
-	snprintf(id, sizeof id, "%032lu", *handle);
+	get_unique_id(1, *handle, id);
 	(void)attribute_list_set(object, CKA_UNIQUE_ID, id, strlen(id));
 
 	if (attribute_list_ulong(object, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY &&
@@ -430,9 +462,14 @@ void fake_slot_reset(void)
 		.C_Encrypt = encrypt_data,
 		.C_Decrypt = decrypt_data,
 	};
-	static const struct craton_functions vendor = { .synchronize = synchronize_view,
-		                                        .get_pin_generation = get_pin_generation,
-		                                        .destroy_kmip_object = destroy_object };
+	static const struct craton_functions vendor = {
+		.synchronize = synchronize_view,
+		.get_pin_generation = get_pin_generation,
+		.destroy_kmip_object = destroy_object,
+		.set_kmip_client = set_kmip_client,
+		.report_kmip_result = report_kmip_result,
+		.get_unique_id = get_unique_id,
+	};
 	for (size_t i = 0; i <= fake.count; i++)
 		attribute_list_finish(&fake.objects[i]);
 	fake = (struct fake_slot){ .count = 0 };

@@ -12,11 +12,9 @@ struct fake_slot {
 	struct attribute_list objects[FAKE_OBJECTS_MAX + 1];
 	size_t count;
 	bool is_logged_in;
-	unsigned logins, barriers, value_reads;
+	unsigned logins, barriers;
+	unsigned value_reads; /* of a secret, or of its digest */
 	CK_ULONG pin_generation;
-
-	/* At level 4, extended records are refused, and names are unique in the whole slot. */
-	bool is_at_level_4;
 
 	bool lacks_majority;
 	/* without a majority, the member lacks this many of the newest objects */

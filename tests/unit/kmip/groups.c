@@ -79,9 +79,8 @@ static void repeated_register_stays_in_its_group(void)
 	create_objects();
 	CHECK_REPLY(REGISTER, GIVEN_KEY(NAME("k"), VALUE_A), ID(3));
 
-	fake.is_at_level_4 = true;
 	enter_group("blue");
-	CHECK_FAILURE(REGISTER, GIVEN_KEY(NAME("k"), VALUE_A), INVALID_FIELD);
+	CHECK_REPLY(REGISTER, GIVEN_KEY(NAME("k"), VALUE_A), ID(4));
 }
 
 static void changes_keep_the_owner(void)

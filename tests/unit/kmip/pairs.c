@@ -121,9 +121,6 @@ static void pair_is_created_once_or_not_at_all(void)
 	CHECK_FAILURE(CREATE_KEY_PAIR, COMMON("[Cryptographic Algorithm]=5"),
 	              FEATURE_NOT_SUPPORTED);
 	CHECK_FAILURE(CREATE_KEY_PAIR, COMMON(EC "NAME{NAME_VALUE=template}"), ITEM_NOT_FOUND);
-
-	fake.is_at_level_4 = true;
-	CHECK_FAILURE(CREATE_KEY_PAIR, COMMON(EC), FEATURE_NOT_SUPPORTED);
 	CU_ASSERT_EQUAL(fake.count, 2);
 }
 

@@ -209,7 +209,7 @@ static void refused_rekey_changes_nothing(void)
 	CHECK_REPLY(REGISTER, GIVEN_SECRET("", VALUE_A), ID(2));
 	CHECK_FAILURE(REKEY, ID(2), PERMISSION_DENIED);
 
-	fake.is_at_level_4 = true;
+	fake.refusal = CKR_CRATON_NAME_TAKEN;
 	CHECK_FAILURE(REKEY, ID(1), ILLEGAL_OPERATION);
 	CHECK_REPLY(GET_ATTRIBUTES, ID(1) NAME_AND_LINK, ID(1) " " NAME("db"));
 	CHECK_EQUAL(fake.count, 2);

@@ -5,27 +5,17 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static enum err fetch_names(const struct kmip_copier *copier, const struct options *options,
-                            struct destroyed_names *out, struct complaint *complaint)
+static enum err fetch_names(const struct kmip_copier *copier, struct destroyed_names *out,
+                            struct complaint *complaint)
 {
 	CK_RV rv = service_session_list_destroyed(copier->session, destroyed_names_add, out);
 	if (rv == CKR_OK && out->is_incomplete)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (rv == CKR_OK)
-		return ERR_OK;
-	if (rv != CKR_FUNCTION_NOT_SUPPORTED)
+	if (rv != CKR_OK)
 		return complain(complaint, ERR_CLOSED,
 		                "the slot's destroyed objects cannot be listed (PKCS#11 code "
 		                "0x%lx), so nothing was copied; see `craton doctor`",
 		                rv);
-
-	if (options->import.skip_destroyed)
-		return complain(complaint, ERR_REFUSED,
-		                "--skip-destroyed needs a library and a node that can list "
-		                "destroyed objects, so nothing was copied; upgrade them");
-
-	fprintf(stderr, "warning: the library or the nodes are too old to list destroyed objects, "
-	                "so this command would bring such an object back\n");
 	return ERR_OK;
 }
 
@@ -66,7 +56,7 @@ enum err kmip_revivals_find(struct kmip_copier *copier, const struct options *op
                             struct kmip_revivals *out, struct complaint *complaint)
 {
 	struct destroyed_names names = { .list = NULL };
-	enum err err = fetch_names(copier, options, &names, complaint);
+	enum err err = fetch_names(copier, &names, complaint);
 
 	void *each = json_object_iter(ids);
 	for (; err == ERR_OK && each; each = json_object_iter_next(ids, each)) {

@@ -47,11 +47,6 @@ enum reason slot_check_result(struct batch_item *call, CK_RV rv)
 	case CKR_OBJECT_HANDLE_INVALID:
 	case CKR_KEY_HANDLE_INVALID:
 		return REASON_RETRY;
-	case CKR_ATTRIBUTE_TYPE_INVALID:
-		return call_fail(
-			call, REASON_GENERAL_FAILURE,
-			"the cluster cannot store this kind of KMIP object yet; upgrade all nodes, "
-			"and run `craton cluster upgrade`");
 	case CKR_CRATON_ID_TAKEN:
 		return call_fail(call, REASON_OBJECT_ALREADY_EXISTS,
 		                 "another object has this identifier");

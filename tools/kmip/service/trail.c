@@ -86,17 +86,10 @@ static const char *name_reason(enum reason reason)
 
 /* ---- the audit trail */
 
-static bool has_claims(const struct key_slot *slot)
-{
-	return slot->craton->version.minor >= 1;
-}
-
 void trail_claim_session(const struct service_session *session)
 {
 	const struct key_slot *slot = &session->slot;
-	if (has_claims(slot))
-		slot->craton->set_kmip_client(slot->session, session->client.name,
-		                              session->client.group);
+	slot->craton->set_kmip_client(slot->session, session->client.name, session->client.group);
 }
 
 void trail_note_object(struct batch_item *call, CK_OBJECT_HANDLE handle, bool is_foreign)
@@ -117,7 +110,7 @@ static void send_report(const struct batch_item *call, const char *operation, co
 	struct service_session *session = call->session;
 	const struct key_slot *slot = &session->slot;
 	int64_t begun_ms = clock_ms();
-	if (!has_claims(slot) || begun_ms < session->next_report_ms)
+	if (begun_ms < session->next_report_ms)
 		return;
 	if (atomic_load(&session->service->keeper) == CK_INVALID_HANDLE)
 		return;
@@ -263,25 +256,6 @@ void service_record_unreadable(struct service_session *session)
 
 /* ---- digests */
 
-static CK_RV hash_value(const struct key_slot *slot, CK_OBJECT_HANDLE handle,
-                        uint8_t digest[SHA256_SIZE], bool *has_digest)
-{
-	struct buf value;
-	buf_init(&value, OBJECT_VALUE_SIZE_MAX);
-	CK_ATTRIBUTE attribute = { CKA_VALUE, buf_extend(&value, OBJECT_VALUE_SIZE_MAX),
-		                   OBJECT_VALUE_SIZE_MAX };
-	if (value.failed)
-		return CKR_HOST_MEMORY;
-
-	CK_RV rv = key_slot_read(slot, handle, &attribute, 1);
-	*has_digest = rv == CKR_OK && attribute.ulValueLen <= OBJECT_VALUE_SIZE_MAX;
-	if (*has_digest)
-		sha256(&(struct bytes){ value.data, attribute.ulValueLen }, 1, digest);
-
-	buf_finish(&value);
-	return rv;
-}
-
 enum reason trail_read_digest(struct batch_item *call, CK_OBJECT_HANDLE handle,
                               uint8_t digest[SHA256_SIZE], bool *has_digest)
 {
@@ -290,8 +264,6 @@ enum reason trail_read_digest(struct batch_item *call, CK_OBJECT_HANDLE handle,
 
 	CK_RV rv = key_slot_read(slot, handle, &attribute, 1);
 	*has_digest = rv == CKR_OK && attribute.ulValueLen == SHA256_SIZE;
-	if (rv == CKR_OK && attribute.ulValueLen == CK_UNAVAILABLE_INFORMATION)
-		rv = hash_value(slot, handle, digest, has_digest);
 
 	/* The next attempt finds out whether the object was destroyed. */
 	if (rv == CKR_OBJECT_HANDLE_INVALID)

@@ -2,8 +2,7 @@
  *
  * The nodes record fetches of secrets and changes themselves, with the client's name that the
  * PKCS#11 session carries. They cannot see the server's refusals, so the server reports those.
- * Changes and refusals also go to the server's log. With a library or nodes of release 0.4.0, only
- * that log names the client. */
+ * Changes and refusals also go to the server's log. */
 #pragma once
 #include "tools/kmip/service/service_private.h"
 
@@ -24,7 +23,6 @@ void trail_note_public_fetch(struct batch_item *call);
 void trail_record_result(struct batch_item *call, int64_t number, enum reason reason);
 
 /* Reads CKA_CRATON_KMIP_DIGEST of the object `handle`, which does not count as a read of its value.
- * Sets *has_digest to false if that attribute is empty. A node of release 0.4.0 lacks the
- * attribute, so the function then reads CKA_VALUE instead. */
+ * Sets *has_digest to false if that attribute is empty. */
 enum reason trail_read_digest(struct batch_item *call, CK_OBJECT_HANDLE handle,
                               uint8_t digest[SHA256_SIZE], bool *has_digest);

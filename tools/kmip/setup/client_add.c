@@ -109,8 +109,7 @@ static void report_chosen_group(const struct kmip_setup *setup)
 		        client->name, client->group, fellow->client.name);
 }
 
-/* Warns where a newly listed name may get an unexpected group. In release 0.4.0, `init --client`
- * made a client that saw all keys. */
+/* Warns where a newly listed name may get an unexpected group. */
 static void warn_of_default_group(const struct kmip_setup *setup)
 {
 	const struct service_client *client = &setup->entry->client;

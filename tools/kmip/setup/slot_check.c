@@ -54,7 +54,7 @@ static const Craton__SlotInfo *find_own_slot(const struct client_config *config,
 	return NULL;
 }
 
-/* Returns NULL if the server is the slot's only client. Nodes of 0.4.0 send no count. */
+/* Returns NULL if the server is the slot's only client. */
 static const char *describe_sharing(const struct client_config *config, struct tls *tls)
 {
 	for (size_t i = 0; i < config->member_count; i++) {

@@ -77,8 +77,8 @@ static const struct kmip_attribute_rule custom_rule = { "x-", TTLV_NONE, 0, FREE
 static const struct kmip_attribute_rule server_rule = { "y-", TTLV_NONE, 0,
 	                                                RULE_MULTIPLE | RULE_BY_NAME };
 
-/* The names that PyKMIP gives to unnamed objects. Release 0.4.0 exempts only the first two from
- * uniqueness, so the others stay unique for its two types of object. */
+/* The names that PyKMIP gives to unnamed objects. For symmetric keys and Secret Data, only the
+ * first two are exempt from uniqueness: stored objects have the others as their labels. */
 static const char *const default_names[] = {
 	"Symmetric Key", "Secret Data", "Public Key",        "Private Key",
 	"Opaque Object", "Certificate", "X.509 Certificate",

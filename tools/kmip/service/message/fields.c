@@ -263,8 +263,8 @@ static const struct permitted_field usage_check_fields[] = {
 	{ 0 },
 };
 
-/* The standard has no Object Type in Get, or in the other requests for one object. But release
- * 0.4.0 accepted it, so object_load compares it with the object's. */
+/* The standard has no Object Type in Get, or in the other requests for one object. The server
+ * accepts it nevertheless, and object_load compares it with the object's. */
 static const struct permitted_field get_fields[] = {
 	{ TAG_UNIQUE_IDENTIFIER, OCCURS_ONCE, NULL },
 	{ TAG_OBJECT_TYPE, OCCURS_ONCE, NULL },

@@ -233,7 +233,7 @@ static enum reason prepare_creation(struct batch_item *call, struct pending_obje
 	object->key_type = pending->plan->class == CKO_DATA ? CKK_GENERIC_SECRET
 	                                                    : pending->plan->key_type;
 
-	/* A server of release 0.4.0 would present the object under its CKA_UNIQUE_ID. */
+	/* The nodes accept CKA_CRATON_KMIP_ID only with an extended record. */
 	if (*pending->plan->id.text)
 		object->head.is_extended = true;
 
@@ -272,30 +272,14 @@ static enum reason read_id(struct batch_item *call, struct pending_object *pendi
 		return REASON_NONE;
 
 	const struct key_slot *slot = &call->session->slot;
-	if (slot->craton->version.minor >= 1)
-		return slot_check_read(call,
-		                       slot->craton->get_unique_id(slot->session, object->handle,
-		                                                   object->id.text));
-
-	/* The library of release 0.4.0 needs a request for the id. */
-	object->id = (struct kmip_id){ "" };
-	CK_ATTRIBUTE entry = { CKA_UNIQUE_ID, object->id.text, ID_TEXT_SIZE - 1 };
-	CK_RV rv = key_slot_read(slot, object->handle, &entry, 1);
-	return slot_check_read(call, rv == CKR_OK && !*object->id.text ? CKR_GENERAL_ERROR : rv);
+	CK_RV rv = slot->craton->get_unique_id(slot->session, object->handle, object->id.text);
+	return slot_check_read(call, rv);
 }
 
 static enum reason store_new_objects(struct batch_item *call, struct pending_object *list,
                                      size_t count)
 {
 	CK_RV rv = send_creation(&call->session->slot, list, count);
-
-	/* A node of release 0.4.0 refuses an extended record as inconsistent. */
-	bool is_unknown = rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT;
-	if (is_unknown && list[0].object->head.is_extended)
-		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
-		                 "the cluster cannot store such an object yet; upgrade all nodes, "
-		                 "and run `craton cluster upgrade`");
-
 	enum reason reason = check_mutation(call, rv);
 	for (size_t i = 0; !reason && i < count; i++)
 		reason = read_id(call, &list[i]);

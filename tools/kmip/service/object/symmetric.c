@@ -124,7 +124,7 @@ static enum reason take_symmetric_key(struct batch_item *call, struct ttlv given
 	if (reason)
 		return reason;
 
-	/* A server of 0.4.0 could not return such a key in its own format. */
+	/* Get returns such a key in the format in which it came. */
 	if (block.format == KEY_FORMAT_OPAQUE || draft->is_imported) {
 		ttlv_add_number(&object->attributes, TAG_KEY_FORMAT, TTLV_ENUMERATION,
 		                block.format);

@@ -125,8 +125,8 @@ static enum reason generate_iv(struct batch_item *call, struct ttlv parameters,
 }
 
 /* The request's IV decides, and Random IV does not: Encrypt uses a given IV, and otherwise makes
- * one. EDB leaves Random IV out, and release 0.4.0 ignored it. A client that has asked for a random
- * IV beside its own gets the IV back, so it learns which one was used. */
+ * one. EDB leaves Random IV out. A client that has asked for a random IV beside its own gets the IV
+ * back, so it learns which one was used. */
 static enum reason choose_iv(struct batch_item *call, struct ttlv parameters, struct cipher *cipher)
 {
 	if (cipher->mode == CIPHER_ECB)

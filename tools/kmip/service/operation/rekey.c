@@ -214,8 +214,7 @@ static enum reason resolve_name_conflict(struct batch_item *call, struct rekey *
 		return reason;
 
 	return call_fail(call, REASON_ILLEGAL_OPERATION,
-	                 "the new key cannot take the name: another object has it, or the cluster "
-	                 "needs `craton cluster upgrade` after an upgrade of all nodes");
+	                 "the new key cannot take the name: another object has it");
 }
 
 static enum reason create_successor(struct batch_item *call, struct rekey *rekey)
