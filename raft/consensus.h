@@ -33,6 +33,7 @@ struct consensus_config {
 	int64_t message_age_ms_max;  /* 30000 */
 	bool is_witness;             /* told to a node that admits this one (peer/introduction.h); see also consensus_defer.c */
 	uint32_t level;              /* what this program knows (store/level.h), told to the peers */
+	uint32_t level_min;          /* a peer whose program knows less is refused (peer/greeting.h) */
 	int64_t contact_ms;          /* how long contact with the leader counts once it was confirmed (a lease); the same on every
 	                              * node; 0: election_ms */
 	/* Proposals, barriers and apply barriers end with ERR_TIMEOUT before their deadlines when they can no longer succeed: when the node has no
@@ -63,8 +64,6 @@ struct consensus_config {
 	/* Once, from any thread: another node's state is of a later era, so this one was left behind when the cluster was restored or recovered. It is
 	 * refused everywhere, and must end. NULL: fatal. */
 	void (*left_behind)(void *context, uint64_t era);
-	/* Does this report (consensus_get_report) say that its sender is in contact? Asked about older peers while suspended. NULL: none does. */
-	bool (*report_has_contact)(const struct peer_report *report);
 	const struct machine_ops *machine_ops;
 	void *machine;
 	/* Reports damage, from any thread. `what` names the file, or is NULL if the log has proved sound. Consensus stays suspended while the
@@ -170,8 +169,7 @@ void consensus_decline(struct consensus *consensus, bool declines);
 enum err consensus_snapshot(struct consensus *consensus, deadline_ms deadline, uint64_t *index);
 void consensus_status(struct consensus *consensus, struct consensus_status *out);
 
-/* Has `report` sent to every connected node within half a second, and to each that connects later, in place of the one before. Never waits. Programs of
- * the first release do not know reports: publish none before the version gate is open. */
+/* Has `report` sent to every connected node within half a second, and to each that connects later, in place of the one before. Never waits. */
 void consensus_publish_report(struct consensus *consensus, const struct peer_report *report);
 /* The latest report of that node, however old. False if none has come. */
 bool consensus_get_report(struct consensus *consensus, uint64_t id, struct peer_report *out);

@@ -2,21 +2,18 @@
  * better (consensus_defers).
  *
  * It learns that a peer is in contact from
- * - a leader's messages, of any version. A leader without a majority stops sending them within two
- *   election timeouts;
- * - MESSAGE_SUSPENDED_RESULT, with which a running peer answers each MESSAGE_SUSPENDED;
- * - the report of a peer that is too old for these two messages.
+ * - a leader's messages. A leader without a majority stops sending them within two election
+ *   timeouts;
+ * - MESSAGE_SUSPENDED_RESULT, with which a running peer answers each MESSAGE_SUSPENDED.
  *
- * Both messages also carry machine_ops.revoked of the sender. That is never above the sender's
+ * These two messages also carry machine_ops.revoked of the sender. That is never above the sender's
  * applied index, and a witness sends 0, because it cannot take over requests. So among the nodes
  * with a token that are out of contact, the one that has applied most never defers.
  *
  * Messages are noted on the peers' threads, because the raft thread may be waiting for the disk. */
 #include "raft/consensus_private.h"
 
-#define REPORT_AGE_MS_MAX 5000
-#define SILENCE_MS_MAX 1500 /* a connected peer sends something twice a second */
-#define START_ELECTIONS 2   /* for the peers to connect to a node that has just started */
+#define START_ELECTIONS 2 /* for the peers to connect to a node that has just started */
 
 /* ------------------------------------------------------------------ from any thread */
 
@@ -128,19 +125,6 @@ void deferral_answer(struct consensus *c, uint64_t to)
 	peers_send(c->peers, to, &m);
 }
 
-static void read_report(struct consensus *c, uint64_t id)
-{
-	struct peer_report report;
-	if (!c->config.report_has_contact)
-		return;
-	if (!peers_get_report(c->peers, id, &report))
-		return;
-
-	bool is_recent = clock_ms() - report.received_ms < REPORT_AGE_MS_MAX;
-	if (is_recent && c->config.report_has_contact(&report))
-		note_contact(c, id);
-}
-
 void deferral_announce(struct consensus *c)
 {
 	const struct consensus_status *status = &c->suspension.status;
@@ -148,11 +132,8 @@ void deferral_announce(struct consensus *c)
 
 	for (size_t i = 0; i < status->peer_count; i++) {
 		uint64_t id = status->peers[i].node.id;
-		struct peer_state peer = peers_state(c->peers, id);
-		if (peer.connected && peer.level >= SUSPENDED_LEVEL)
+		if (peers_state(c->peers, id).connected)
 			peers_send(c->peers, id, &m);
-		else if (peer.connected && peer.heard_ms_ago < SILENCE_MS_MAX)
-			read_report(c, id);
 	}
 
 	peers_send_now(c->peers);

@@ -322,6 +322,7 @@ struct peers_config consensus_peers_config(struct consensus *c)
 		.self = c->config.self,
 		.incarnation = c->config.folder->incarnation,
 		.level = c->config.level,
+		.level_min = c->config.level_min,
 		.listen = c->config.listen,
 		.folder_is_copied = c->config.folder_is_copied,
 		.tls = c->config.tls,

@@ -138,10 +138,3 @@ void monitor_stop(struct monitor *monitor)
 	pthread_join(monitor->thread, NULL);
 	free_monitor(monitor);
 }
-
-bool monitor_report_has_contact(const struct peer_report *report)
-{
-	struct vitals vitals;
-	return vitals_unpack(report->data, report->size, &vitals) &&
-	       vitals.numbers[VITAL_HAS_MAJORITY];
-}

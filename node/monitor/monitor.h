@@ -18,7 +18,3 @@ struct monitor *monitor_start(struct node *node);
 /* Stops the monitor's threads and frees it. Call this before the node's consensus stops. Accepts
  * NULL. */
 void monitor_stop(struct monitor *monitor);
-
-/* Returns true if the peer that sent `report` was in contact with a majority of the cluster at that
- * time. Returns false if the report cannot be parsed. */
-bool monitor_report_has_contact(const struct peer_report *report);

@@ -34,9 +34,9 @@
  * What if a majority has forgotten, as after several nodes were moved or put back from copies? Then
  * those that remember can't elect a leader, and waiting brings nothing more once all voters are
  * there: what none of them has is lost. Those that abstain tell each other how far their logs go
- * (MESSAGE_ABSTAINS; older nodes get none), those that remember say so when they stand for
- * election. Then they vote, but only for a log that goes as far as any voter's: so whatever is left
- * of what was acknowledged last is kept. */
+ * (MESSAGE_ABSTAINS), those that remember say so when they stand for election. Then they vote, but
+ * only for a log that goes as far as any voter's: so whatever is left of what was acknowledged last
+ * is kept. */
 #include "common/base/log/log.h"
 #include "raft/driver/driver_private.h"
 

@@ -393,12 +393,12 @@ void driver_lag_track(struct driver *d, struct contact *contact); /* after its r
 bool driver_lag_is_overdue(const struct driver *d, const struct contact *contact); /* so it gets no lease */
 void driver_lag_chores(struct driver *d);
 /* apply_barrier.c */
-/* In the number of a wish: nodes whose connection to the leader has ended are not waited for. A leader of the first release, to which a number means
- * nothing, waits for all. The upper half of a number is drawn at each start, also by the first release, and the lower half counts up from 0. */
+/* In the number of a wish: nodes whose connection to the leader has ended are not waited for. The upper half of a number is drawn at each start,
+ * and the lower half counts up from 0. */
 #define BARRIER_CONNECTED (1ull << 31)
-/* Likewise: witnesses are not waited for. A cluster with a witness has no node that is too old to know this bit. */
+/* Likewise: witnesses are not waited for. */
 #define BARRIER_NO_WITNESS (1ull << 30)
-/* In the number of a read: what is settled will do, so a leader in contact answers at once. One of the first release asks its voters. */
+/* In the number of a read: what is settled will do, so a leader in contact answers at once. */
 #define READ_SETTLED (1ull << 31)
 void driver_apply_barrier_add(struct driver *d, uint64_t origin, uint64_t number, uint64_t index);
 void driver_apply_barrier_ask(struct driver *d); /* the other nodes, to say when they have applied all that is in the log */

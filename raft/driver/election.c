@@ -7,8 +7,8 @@
  * contact.c does not rely on the timing of elections.
  *
  * Voters stand one after another, so that the vote is seldom split. For one election timeout a
- * failed round is repeated; by then every voter has given up a dead leader by itself, also one of
- * an older release. After that the engine's own timer is left. */
+ * failed round is repeated; by then every voter has given up a dead leader by itself. After
+ * that the engine's own timer is left. */
 #include "common/base/log/log.h"
 #include "raft/driver/driver_private.h"
 

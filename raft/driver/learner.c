@@ -11,8 +11,7 @@
  * until they end, as those of any node.
  *
  * A node answers a new leader's first word at once, and is timed by that before there are entries.
- * A program of the first release would not ask, so it gets its lease; newer ones are known by
- * MESSAGE_PARTED, with which they greet each leader. */
+ */
 #include "common/base/log/log.h"
 #include "raft/driver/driver_private.h"
 
@@ -108,7 +107,7 @@ bool driver_waits_for(const struct driver *d, const struct contact *contact)
 #ifdef PLANT_WAIT_FOR_FAR /* a mistake for the simulator to find */
 	return true;
 #endif
-	if (driver_is_voter(d, contact->id) || contact->parted_ms == INT64_MAX)
+	if (driver_is_voter(d, contact->id))
 		return true;
 	return contact->was_timed && d->now.ms >= contact->late_until_ms;
 }

@@ -106,8 +106,7 @@ enum instance_verdict peers_judge_instance(void *context, const struct greeted *
 		         "peer has a clone id=%" PRIu64 " name=%s listen=%s do=\"" ADVICE_STOP_CLONE
 		         "\"",
 		         with->id, with->name, address);
-	bool can_end = !id_is_zero(&with->instance) &&
-	               peers->config.is_in_contact(peers->config.context);
+	bool can_end = peers->config.is_in_contact(peers->config.context);
 	return verdict == INSTANCE_CLONE && !can_end ? INSTANCE_REFUSED : verdict;
 }
 

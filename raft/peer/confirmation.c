@@ -55,23 +55,21 @@ enum err confirmation_parse(const struct link_frame *frame, struct confirmation 
 	struct cursor cursor = cursor_over(frame->payload, frame->size);
 	*out = (struct confirmation){ .verdict = cursor_u8(&cursor) };
 	const uint8_t *incarnation = cursor_bytes(&cursor, ID_SIZE);
-	bool is_valid = read_address(&cursor, &out->address);
-	/* the first release ends here, and leaves alone what follows */
-	out->level = cursor.size ? cursor_u32(&cursor) : 1;
-	out->era = cursor.size ? cursor_u64(&cursor) : 0;
-	if (cursor.size)
-		out->received = read_place(&cursor);
-	const uint8_t *copy = cursor.size ? cursor_bytes(&cursor, ID_SIZE) : NULL;
-	const uint8_t *instance = cursor.size ? cursor_bytes(&cursor, ID_SIZE) : NULL;
-	if (frame->kind != LINK_CONFIRM || cursor.failed || !is_valid ||
-	    (instance && !read_address(&cursor, &out->listen)))
+	if (frame->kind != LINK_CONFIRM || !read_address(&cursor, &out->address))
 		return ERR_MALFORMED;
+
+	out->level = cursor_u32(&cursor);
+	out->era = cursor_u64(&cursor);
+	out->received = read_place(&cursor);
+	const uint8_t *copy = cursor_bytes(&cursor, ID_SIZE);
+	const uint8_t *instance = cursor_bytes(&cursor, ID_SIZE);
+	if (cursor.failed) {
+		*out = (struct confirmation){ .era = ERA_UNKNOWN };
+		return ERR_OK;
+	}
+
 	memcpy(out->incarnation.bytes, incarnation, ID_SIZE);
-	if (copy)
-		memcpy(out->copy.bytes, copy, ID_SIZE);
-	if (instance)
-		memcpy(out->instance.bytes, instance, ID_SIZE);
-	else
-		out->listen = out->address;
-	return ERR_OK;
+	memcpy(out->copy.bytes, copy, ID_SIZE);
+	memcpy(out->instance.bytes, instance, ID_SIZE);
+	return read_address(&cursor, &out->listen) ? ERR_OK : ERR_MALFORMED;
 }

@@ -215,6 +215,8 @@ static enum err greet(struct peer *peer, const struct broken_connection *broken,
 		peers_revoked(peers, peer->id, name);
 	else if (err == ERR_REFUSED && !standing_is_good(with->standing))
 		peers_judge(peers, STANDING_REVOKED_TEXT, peer->id, name, err);
+	else if (with->is_too_old)
+		peers_judge(peers, GREETING_TOO_OLD_TEXT, peer->id, name, err);
 	else if (with->is_foreign)
 		peers_judge(peers, "node of another cluster", peer->id, name, err);
 	else if (with->era_order == ERA_EARLIER)
@@ -241,13 +243,14 @@ void peer_report_if_lost(struct peer *peer)
 }
 
 /* A connection that is closed during the greeting counts as refused. A dying process may still
- * accept it, and so does a proxy in front of a dead one. */
+ * accept it, and so does a proxy in front of a dead one. A peer that is too old is as absent as a
+ * dead one. */
 static void note_attempt(struct peer *peer, const struct broken_connection *broken, enum err err,
                          const struct greeted *with)
 {
 	const struct peers_config *config = &peer->peers->config;
 	peer->has_failed = err != ERR_OK;
-	peer->is_refusing = err == ERR_CLOSED;
+	peer->is_refusing = err == ERR_CLOSED || with->is_too_old;
 
 	/* This also reports a peer that had ended before this node started. */
 	if (peer->is_refusing && !peer->inbound && !peer->peers->is_stopping)

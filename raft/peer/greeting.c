@@ -7,8 +7,7 @@
 #define STALL_MS 5000
 #define EARLY_FRAME_MAX (LINK_FRAME_OVERHEAD + LINK_PAYLOAD_EARLY_MAX)
 
-/* In a confirmation: do we know you as the one you are? The first release takes all but WELCOME for
- * ANOTHER_INCARNATION. */
+/* In a confirmation: do we know you as the one you are? */
 enum { WELCOME = 1, ANOTHER_INCARNATION = 2, REMOVED = 3, CLONE = 4, REVOKED = 5 };
 
 static struct id own_copy(const struct greeter *greeter)
@@ -168,6 +167,9 @@ static void compare_states(const struct greeter *greeter, struct greeted *with,
 	/* a revoked certificate must not make this node end */
 	if (with->era_order == ERA_LATER && !standing_is_good(with->standing))
 		with->era_order = ERA_SAME;
+
+	with->is_too_old = !with->is_foreign && with->era_order == ERA_SAME &&
+	                   with->level < greeter->level_min;
 }
 
 /* What a node of an earlier era says of this one does not count: it knows neither what the cluster
@@ -176,7 +178,7 @@ static enum err judge_reply(const struct greeter *greeter, struct greeted *with,
                             const struct confirmation *confirmation)
 {
 	compare_states(greeter, with, confirmation);
-	if (with->is_foreign || with->era_order != ERA_SAME)
+	if (with->is_foreign || with->era_order != ERA_SAME || with->is_too_old)
 		return ERR_REFUSED;
 	with->is_expelled = confirmation->verdict == REMOVED;
 	with->is_clone = confirmation->verdict == CLONE;
@@ -230,7 +232,7 @@ static enum err reply_to_caller(const struct greeter *greeter, struct greeted *w
                                 const struct confirmation *confirmation, deadline_ms deadline)
 {
 	compare_states(greeter, with, confirmation);
-	if (with->is_foreign || with->era_order == ERA_LATER ||
+	if (with->is_foreign || with->era_order == ERA_LATER || with->is_too_old ||
 	    (with->era_order == ERA_SAME && with->access == ACCESS_REFUSED))
 		return ERR_REFUSED;
 	uint8_t verdict = verdict_of(greeter, with, confirmation);

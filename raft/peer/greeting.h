@@ -4,13 +4,17 @@
  * A peer must have the name in its certificate, the id that is bound to that name, and the same
  * incarnation (the random id of its state folder) as before. A node that returns with another state
  * folder has forgotten its votes, and must be refused. A node that was removed from the cluster is
- * told so. Release 0.1.0 takes that to mean that its state is lost, and stops too.
+ * told so.
  *
  * Both sides also send the era of their state, which each restore or recovery raises
  * (store/transfer/refounding.h). A node of an earlier era is told that it was left behind,
  * whichever id it tried to reach. Nothing that it says is believed, including its verdict on this
  * node. A cluster and a rehearsal copy of it refuse each other, but no node stops because of
- * that. */
+ * that.
+ *
+ * A peer whose program is too old is refused after the eras have been compared. It gets no verdict,
+ * because it would take an unknown one for the loss of its state, and stop. Its own verdict is
+ * ignored. */
 #pragma once
 #include "common/base/clock.h"
 #include "common/base/id.h"
@@ -88,6 +92,9 @@ struct greeter {
 	 * (consensus_config). */
 	uint32_t level;
 
+	/* A peer whose program knows less than this level is too old. */
+	uint32_t level_min;
+
 	/* Returns the era of this node's state, or ERA_UNKNOWN if it has no state of the cluster
 	 * yet. */
 	uint64_t (*era)(void *context);
@@ -147,22 +154,23 @@ struct greeted {
 	/* The address that the peer announces. Its port is 0 if the peer announces none. */
 	struct address address;
 
-	/* The random id of the peer's process. It is zero for release 0.2.0 and earlier. */
+	/* The random id of the peer's process. */
 	struct id instance;
 
-	/* The peer's [raft] listen setting. For release 0.2.0 and earlier it equals `address`. */
+	/* The peer's [raft] listen setting. */
 	struct address listen;
 
 	/* True if the peer refused this process as a duplicate of a node that is already
 	 * running. */
 	bool is_clone;
 
-	/* The highest version of the cluster's formats that the peer's program knows, or 1 if it
-	 * does not say. */
+	/* The highest version of the cluster's formats that the peer's program knows. */
 	uint32_t level;
 
-	/* The era of the peer's state, which each restore or recovery raises, or 0 if its program
-	 * does not say. */
+	/* True if the handshake was refused because `level` is below greeter.level_min. */
+	bool is_too_old;
+
+	/* The era of the peer's state, which each restore or recovery raises. */
 	uint64_t era;
 
 	/* The peer's era compared with this node's. The handshake fails with ERR_REFUSED unless it
@@ -208,9 +216,9 @@ struct greeted {
  * takes over the connected socket `fd`, also on failure. On success the caller releases `out` with
  * greeted_finish.
  *
- * Returns ERR_REFUSED if either side rejects the other's certificate, id, secret, state folder or
- * era. Other errors include ERR_MALFORMED, ERR_CLOSED and ERR_TIMEOUT. After an error, `out` gives
- * the reason and need not be finished. */
+ * Returns ERR_REFUSED if either side rejects the other's certificate, id, secret, state folder, era
+ * or level. Other errors include ERR_MALFORMED, ERR_CLOSED and ERR_TIMEOUT. After an error, `out`
+ * gives the reason and need not be finished. */
 enum err greeting_open(const struct greeter *greeter, int fd, uint64_t to, const char *name,
                        deadline_ms deadline, struct greeted *out);
 
@@ -218,6 +226,9 @@ enum err greeting_open(const struct greeter *greeter, int fd, uint64_t to, const
  * also returns ERR_BUSY if the caller wanted to enrol this host (out->is_introduction). */
 enum err greeting_accept(const struct greeter *greeter, int fd, deadline_ms deadline,
                          struct greeted *out);
+
+/* The reason that is logged when a peer is refused because its program is too old. */
+#define GREETING_TOO_OLD_TEXT "its cratond is too old for this one: upgrade that node"
 
 /* Closes the connection and frees what `greeted` holds. */
 void greeted_finish(struct greeted *greeted);

@@ -290,7 +290,8 @@ static void judge_refused(struct peers *peers, const struct greeted *with, enum 
 	                   with->is_foreign ? "node of another cluster" :
 	                   with->era_order == ERA_EARLIER ? "node of an earlier era" :
 	                   with->access == ACCESS_REMOVED ? "removed node" :
-	                   !standing_is_good(with->standing) ? STANDING_REVOKED_TEXT : "handshake failed";
+	                   !standing_is_good(with->standing) ? STANDING_REVOKED_TEXT :
+	                   with->is_too_old ? GREETING_TOO_OLD_TEXT : "handshake failed";
 	if (with->era_order == ERA_LATER)
 		peers_left_behind(peers, with->id, with->name, with->era);
 	else

@@ -67,10 +67,9 @@ static enum err seal(struct greeted *with, enum link_kind kind, const uint8_t *d
 	return link_seal(&with->out, kind, &part, 1, clock_wall_ms(), out);
 }
 
-/* The node may have gone back to an older release while the packet was queued, so the level of this connection decides. */
 static enum err seal_packet(struct greeted *with, const struct packet *packet, struct buf *out)
 {
-	return with->level >= packet->level ? seal(with, LINK_MESSAGE, packet->bytes.data, packet->bytes.size, out) : ERR_OK;
+	return seal(with, LINK_MESSAGE, packet->bytes.data, packet->bytes.size, out);
 }
 
 /* Takes the packets, all of them small. */

@@ -306,6 +306,7 @@ static void fill_greeter(struct peers *peers)
 		.is_witness = peers->config.is_witness,
 		.payload_max = MESSAGE_SIZE_MAX,
 		.level = peers->config.level,
+		.level_min = peers->config.level_min,
 		.era = own_era,
 		.copy = own_copy,
 		.address = own_address,

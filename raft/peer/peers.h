@@ -62,6 +62,9 @@ struct peers_config {
 	 * to its peers. */
 	uint32_t level;
 
+	/* A peer whose program knows less than this level is refused. */
+	uint32_t level_min;
+
 	struct incarnations *incarnations;
 
 	/* The snapshot folder in which snapshots from other nodes are stored as they arrive. */
@@ -162,9 +165,8 @@ void peers_configure(struct peers *peers, const struct configuration *configurat
 void peers_review(struct peers *peers);
 
 /* Encodes `message` and queues it for the node `to`, until peers_send_now is called. The message is
- * dropped if that node is unknown or not admitted, or if its release does not know this kind of
- * message. If the queue is full, the messages that were queued earlier are dropped. Only the raft
- * thread may call it. */
+ * dropped if that node is unknown or not admitted. If the queue is full, the messages that were
+ * queued earlier are dropped. Only the raft thread may call it. */
 void peers_send(struct peers *peers, uint64_t to, const struct message *message);
 
 /* Sends the messages that peers_send has queued, and never waits. If a connection does not take all

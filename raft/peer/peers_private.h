@@ -52,9 +52,6 @@ struct packet {
 
 	/* The encoded message. */
 	struct buf bytes;
-
-	/* The format level that the peer's program must know to understand this kind of message. */
-	uint32_t level;
 };
 
 /* The address at which the next connection to a peer is tried: the configured one, the one that an

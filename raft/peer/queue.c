@@ -56,25 +56,11 @@ void peer_wake_locked(struct peer *peer)
 
 /* ------------------------------------------------------------------ from the raft thread */
 
-/* 0 for the first release's kinds, which are also queued for a node whose level is not known yet. */
-static uint32_t get_level(enum message_kind kind)
-{
-	if (kind >= MESSAGE_SUSPENDED)
-		return kind >= MESSAGE_LEASE_RETURN ? LEASE_RETURN_LEVEL : SUSPENDED_LEVEL;
-	return kind >= MESSAGE_ABSTAINS ? 2 : 0;
-}
-
-static bool knows_kind(const struct peer *peer, enum message_kind kind)
-{
-	return peer->level >= get_level(kind);
-}
-
 static struct packet *packet_of(const struct message *message)
 {
 	struct packet *packet = calloc(1, sizeof *packet);
 	if (!packet)
 		return NULL;
-	packet->level = get_level(message->kind);
 	buf_init(&packet->bytes, MESSAGE_SIZE_MAX);
 	if (message_encode(message, &packet->bytes) == ERR_OK)
 		return packet;
@@ -107,7 +93,7 @@ static void put_in_locked(struct packet ***last, struct packet *packet)
 void peers_send(struct peers *peers, uint64_t to, const struct message *message)
 {
 	struct peer *peer = peers_find(peers, to);
-	struct packet *packet = peer && !peer->is_barred && knows_kind(peer, message->kind) ? packet_of(message) : NULL;
+	struct packet *packet = peer && !peer->is_barred ? packet_of(message) : NULL;
 	if (!packet)
 		return;
 	peer_want(peer);
@@ -146,7 +132,7 @@ static void tell_left_behind(struct peer *peer, uint64_t era)
 	if (!packet)
 		return;
 	pthread_mutex_lock(&peer->lock);
-	if (peer->is_connected && knows_kind(peer, message.kind)) {
+	if (peer->is_connected) {
 		peer->queued += packet->bytes.size;
 		put_in_locked(&peer->last_urgent, packet);
 		peer_send_now_locked(peer);

@@ -3,7 +3,7 @@
  *	u64 index ‖ u64 term ‖ u64 size of the file ‖ u64 offset of this piece ‖ block announcement ‖ block bytes
  *
  * The announcement (an encoded MESSAGE_INSTALL) comes with the first piece on a connection, and is empty after that. A transfer whose connection
- * has ended goes on with the next one, where the receiving end says what it has (greeting.h). Programs of the first release begin again. */
+ * has ended goes on with the next one, where the receiving end says what it has (greeting.h). */
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/err.h"

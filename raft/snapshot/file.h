@@ -13,7 +13,7 @@
 #include "raft/types/configuration.h"
 #include <stdint.h>
 
-/* Bytes of the machine's copy of itself. Programs of the first release take 1 GiB: the machine makes no larger one before all can take it. */
+/* Bytes of the machine's copy of itself. */
 #define SNAPSHOT_PLAIN_MAX (64ull << 30)
 /* Of the file: what can't be compressed grows a little. */
 #define SNAPSHOT_FILE_MAX (SNAPSHOT_PLAIN_MAX + SNAPSHOT_PLAIN_MAX / 64)

@@ -23,9 +23,9 @@
 #define MESSAGE_SIZE_MAX (ENTRY_SIZE_MAX + (64u << 10))
 #define MESSAGE_SIZE_GOAL (1u << 20)
 
-/* In place of an age: the leader has a majority, but does not wait for this learner (driver/learner.c). The first release does not look at it. */
+/* In place of an age: the leader has a majority, but does not wait for this learner (driver/learner.c). */
 #define CONTACT_AGE_ASK 1
-/* Likewise: it does not wait for this node until that has caught up (driver/lag.c). To releases up to 0.5.0 this is a refusal like 0. */
+/* Likewise: it does not wait for this node until that has caught up (driver/lag.c). */
 #define CONTACT_AGE_BEHIND 2
 
 enum message_kind {
@@ -45,21 +45,17 @@ enum message_kind {
 	MESSAGE_CONTACT_WANTED,  /* the leader's "say so as soon as you have applied this" */
 	MESSAGE_SETTLE,          /* "when can nobody act any more on what was before this index?", to the leader */
 	MESSAGE_SETTLE_RESULT,
-	/* from here on for nodes that know level 2 (store/level.h): peers_send() */
 	MESSAGE_ABSTAINS,        /* "I have forgotten what I promised, and don't vote" (driver/abstain.c) */
 	MESSAGE_PARTED,          /* to a new leader: "I have followed none before you for so long" (driver/contact.c) */
 	MESSAGE_LEFT_BEHIND,     /* "the cluster is in a later era than the two of us", for the peers, not their drivers */
-	/* from here on for nodes that know SUSPENDED_LEVEL; not for their drivers (consensus_defer.c) */
+	/* these two are not for the drivers (consensus_defer.c) */
 	MESSAGE_SUSPENDED,       /* "I cannot write to my disk", to all peers, every heartbeat */
 	MESSAGE_SUSPENDED_RESULT,
-	/* from here on for nodes that know LEASE_RETURN_LEVEL (driver/lease_return.c) */
-	MESSAGE_LEASE_RETURN,    /* a node that stops has given up its lease; to the leader */
+	MESSAGE_LEASE_RETURN,    /* a node that stops has given up its lease; to the leader (driver/lease_return.c) */
 	MESSAGE_LEASE_RETURN_RESULT,
 	MESSAGE_LEASE_ENDED,     /* a node holds no lease of an earlier term; from the previous term's leader to this term's */
 };
 
-#define SUSPENDED_LEVEL 3
-#define LEASE_RETURN_LEVEL 3
 #define LEASE_OF_REMOVED 0 /* in place of an id: all nodes that were removed in earlier terms */
 
 struct message {
@@ -144,7 +140,7 @@ struct message {
 enum err message_encode(const struct message *message, struct buf *out);
 /* The whole of `data` is one message. Takes memory only for what is there. On success the message holds
  * memory of its own: message_release. `from` is left 0. ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY; ERR_NOT_FOUND: of a kind that is not
- * known here. There is one way to write each kind, as of the first release: what is to be said beside it after that is a kind of its own, which
+ * known here. There is one way to write each kind: what a later release has to say beside it is a kind of its own, which
  * older nodes leave alone. */
 enum err message_decode(const void *data, size_t size, struct message *out);
 /* Drops entries and metadata, not install.file. */

@@ -120,8 +120,6 @@ static void end(struct sim_node *node, uint64_t to, struct connection *connectio
 
 static void tell_lost(struct sim_node *node, uint64_t id)
 {
-	if (node->is_old)
-		return;
 	bool was_lost = node->driver->guard.is_leader_lost;
 	enum err err = driver_lost(node->driver, node_moment(node), id);
 	if (!was_lost && node->driver->guard.is_leader_lost) {
@@ -149,7 +147,7 @@ static void refuse(struct sim_node *node, uint64_t to, struct connection *connec
 	}
 	if (!sim.nodes[to].gone)
 		look_at(connection, sim.now + BACKOFF_MS + roll(sim.nodes[to].up ? BACKOFF_MS : BACKOFF_MAX_MS));
-	if (is_closed && !node->is_old)
+	if (is_closed)
 		node_turn(node, driver_disconnected(node->driver, node_moment(node), to));
 	if (is_closed && node->up)
 		tell_lost(node, to);

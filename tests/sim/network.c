@@ -173,7 +173,7 @@ static void post(uint64_t from, uint64_t to, const struct message *message, int6
 void network_send(struct sim_node *from, uint64_t to, const struct message *message)
 {
 	sim.count.packets++;
-	if (to > SIM_NODES_MAX || lost(from->id, to) || (sim.nodes[to].is_old && message->kind >= MESSAGE_LEASE_RETURN))
+	if (to > SIM_NODES_MAX || lost(from->id, to))
 		return;
 	post(from->id, to, message, 0, NULL);
 	if (sim.profile.reorder && !healed() && chance(60))
@@ -198,8 +198,6 @@ static void receive(struct sim_node *node, struct packet *packet)
 	struct message message;
 	if (message_decode(packet->bytes.data, packet->bytes.size, &message) != ERR_OK)
 		violation("a message that was encoded does not decode");
-	if (node->is_old && message.kind >= MESSAGE_LEASE_RETURN) /* it has been downgraded since, and ignores the kind */
-		return;
 	message.from = packet->from;
 	era_heard(node, &sim.nodes[packet->from]);
 	if (message.kind == MESSAGE_INSTALL)

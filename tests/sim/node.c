@@ -58,7 +58,7 @@ static enum err log_vote(void *world, uint64_t term, uint64_t vote)
 static void send(void *world, uint64_t to, const struct message *message)
 {
 	struct sim_node *node = world;
-	if (node_may_crash_now(node, 60) || (node->is_old && message->kind >= MESSAGE_LEASE_RETURN))
+	if (node_may_crash_now(node, 60))
 		return;
 	if (message->kind == MESSAGE_VOTE && !message->vote.pre_vote)
 		oracle_voted(node, message->term, node->id);
@@ -224,7 +224,6 @@ void node_boot(struct sim_node *node)
 	node->up = true;
 	node->crash = false;
 	node->is_silent = false;
-	node->is_old = sim.profile.mixed && chance(500);
 	node->life++;
 	node->log_changes++;
 	node->copy_ms = 0;

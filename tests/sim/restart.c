@@ -30,9 +30,8 @@ void restart_finished(struct sim_node *node, uint64_t ticket, enum err err)
 	if (stopping->step == STOPPING_HAND_OVER) {
 		stopping->may_repeat = !stopping->has_returned && err != ERR_REFUSED &&
 		                       err != ERR_TIMEOUT;
-		stopping->step = node->is_old || (stopping->has_returned && err != ERR_OK)
-		                         ? STOPPING_END
-		                         : STOPPING_RETURN;
+		stopping->step = stopping->has_returned && err != ERR_OK ? STOPPING_END
+		                                                         : STOPPING_RETURN;
 		return;
 	}
 	sim.count.returns += err == ERR_OK;

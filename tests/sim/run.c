@@ -47,7 +47,6 @@ static void choose_profile(void)
 	};
 	sim.profile.copies = !sim.profile.members && !sim.profile.damage && chance(600);
 	sim.profile.eras = sim.profile.members && sim.seed % 3 == 0 && sim.scenario == SCENARIO_FAULTS;
-	sim.profile.mixed = sim.scenario != SCENARIO_ROLLING_RESTART && !sim.has_witness && chance(300);
 	if (sim.scenario == SCENARIO_LEADER_STOPS) {
 		sim.profile.copies = false;
 		sim.profile.reorder = sim.profile.damage = sim.profile.slow_disks = sim.profile.harsh = false;

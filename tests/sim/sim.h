@@ -60,7 +60,6 @@ struct sim_node {
 	unsigned life;           /* counts starts */
 	int64_t boot_ms, down_ms;
 	bool is_silent;          /* it went down with its host, which closes and refuses no connection */
-	bool is_old;             /* this life runs an earlier release: no early elections, no returned leases */
 	struct sim_stopping stopping;
 	bool founder;
 	bool is_witness;         /* it serves no client, and always declines to lead */
@@ -94,7 +93,6 @@ struct sim_profile {
 	bool leader_stops;       /* and nothing else goes wrong (stop.c) */
 	bool far_learners;       /* some are far away */
 	bool calm;               /* nothing goes wrong but what the scenario says */
-	bool mixed;              /* at each start a node may run an earlier release */
 	bool harsh;              /* one thing after another, and short timeouts */
 	int64_t election_ms, heartbeat_ms, contact_ms;
 	unsigned clients;

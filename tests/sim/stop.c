@@ -49,7 +49,7 @@ static void strike(struct sim_node *node, uint64_t request)
 	stop.term = node->disk.vote.term;
 	stop.next_ms = sim.now + (4 + roll(4)) * sim.profile.election_ms;
 	sim.count.stops++;
-	stop.is_early = stop.manner == KILLED && !sim.profile.mixed && sim.nodes_founding >= 3 && connection_are_all_made() && !is_sending_snapshot(node);
+	stop.is_early = stop.manner == KILLED && sim.nodes_founding >= 3 && connection_are_all_made() && !is_sending_snapshot(node);
 	stop.snapshots = sim.count.snapshots;
 	if (stop.manner == KILLED)
 		node->crash = true;

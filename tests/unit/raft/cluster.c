@@ -24,7 +24,7 @@ static void node_init(struct node *node, struct cluster *cluster, uint64_t id)
 void cluster_init(struct cluster *cluster, size_t founders, size_t joiners)
 {
 	*cluster = (struct cluster){ .founders = founders, .count = founders + joiners, .snapshot_entries = 100000,
-		                     .trailing_entries = 1000, .level = SUSPENDED_LEVEL };
+		                     .trailing_entries = 1000, .level = 1 };
 	cluster->authority = test_authority_create();
 	for (size_t i = 0; i < cluster->count; i++)
 		node_init(&cluster->nodes[i], cluster, i + 1);
@@ -127,6 +127,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 		.heartbeat_ms = HEARTBEAT_MS,
 		.message_age_ms_max = 30000,
 		.level = cluster->level,
+		.level_min = cluster->level,
 		.ends_hopeless_waits = cluster->ends_hopeless_waits,
 		.snapshot_entries = cluster->snapshot_entries,
 		.trailing_entries = cluster->trailing_entries,

@@ -1,11 +1,13 @@
-/* How real nodes find that the leader's process has ended (raft/peer/connect.c), and which leaders
- * are sent a returned lease. */
+/* How real nodes find that the leader's process has ended (raft/peer/connect.c), and how they
+ * treat a peer that is too old. */
+#include "common/base/log/log.h"
 #include "raft/consensus_private.h"
 #include "raft/peer/peers_private.h"
 #include "tests/check.h"
 #include "tests/unit/raft/cluster.h"
 #include "common/wire/transport/socket.h"
 #include <errno.h>
+#include <string.h>
 #include <unistd.h>
 
 #define BEFORE_TIMEOUT_MS 800 /* of the stepped clock */
@@ -13,7 +15,6 @@
 static struct cluster cluster;
 static pthread_mutex_t reconnect_lock = PTHREAD_MUTEX_INITIALIZER,
 		       resolve_lock = PTHREAD_MUTEX_INITIALIZER;
-static atomic_uint ended_connections, sent_returns;
 
 static void pass_lock(pthread_mutex_t *lock)
 {
@@ -25,7 +26,6 @@ bool __real_socket_get_peer(int fd, struct place *out);
 bool __wrap_socket_get_peer(int fd, struct place *out);
 bool __wrap_socket_get_peer(int fd, struct place *out)
 {
-	ended_connections++;
 	pass_lock(&reconnect_lock);
 	return __real_socket_get_peer(fd, out);
 }
@@ -53,25 +53,11 @@ int __wrap_dup(int fd)
 	return -1;
 }
 
-/* A message's second byte is its kind. */
-enum err __real_link_seal(struct link *link, enum link_kind kind, const struct bytes *parts,
-                          size_t count, int64_t now_ms, struct buf *out);
-enum err __wrap_link_seal(struct link *link, enum link_kind kind, const struct bytes *parts,
-                          size_t count, int64_t now_ms, struct buf *out);
-enum err __wrap_link_seal(struct link *link, enum link_kind kind, const struct bytes *parts,
-                          size_t count, int64_t now_ms, struct buf *out)
-{
-	if (kind == LINK_MESSAGE && ((const uint8_t *)parts[0].data)[1] == MESSAGE_LEASE_RETURN)
-		sent_returns++;
-	return __real_link_seal(link, kind, parts, count, now_ms, out);
-}
-
 /* Returns the leader. Every node has applied an entry, and has reported that over its own
  * connection. */
-static struct node *start_cluster(uint32_t level)
+static struct node *start_cluster(void)
 {
 	cluster_init(&cluster, 3, 0);
-	cluster.level = level;
 	cluster_start(&cluster);
 	struct node *leader = cluster_leader(&cluster);
 	node_propose(leader, 1);
@@ -97,8 +83,7 @@ static void check_early_election(struct node *survivor, uint64_t term, int64_t k
 
 static void reconnect_waits_for_no_name_server_and_no_other_address(void)
 {
-	struct node *leader = start_cluster(LEASE_RETURN_LEVEL),
-		    *survivor = cluster_follower(&cluster);
+	struct node *leader = start_cluster(), *survivor = cluster_follower(&cluster);
 	uint64_t term = node_status(leader).term;
 	int64_t killed_ms = clock_ms();
 	pthread_mutex_lock(&resolve_lock);
@@ -110,8 +95,7 @@ static void reconnect_waits_for_no_name_server_and_no_other_address(void)
 
 static void leader_is_lost_when_a_new_process_accepts_the_reconnect(void)
 {
-	struct node *leader = start_cluster(LEASE_RETURN_LEVEL),
-		    *survivor = cluster_follower(&cluster);
+	struct node *leader = start_cluster(), *survivor = cluster_follower(&cluster);
 	uint64_t term = node_status(leader).term;
 	int64_t killed_ms = clock_ms();
 	pthread_mutex_lock(&reconnect_lock);
@@ -122,49 +106,45 @@ static void leader_is_lost_when_a_new_process_accepts_the_reconnect(void)
 	cluster_finish(&cluster);
 }
 
-static void lease_is_returned_only_to_a_leader_that_knows_the_message(void)
+static void follower_returns_its_lease_to_the_leader(void)
 {
-	for (uint32_t level = LEASE_RETURN_LEVEL - 1; level <= LEASE_RETURN_LEVEL; level++) {
-		struct complaint complaint;
-		start_cluster(level);
-		struct consensus *follower = cluster_follower(&cluster)->consensus;
-		CHECK_EQUAL(consensus_return_lease(follower, deadline_in(PATIENCE_MS), &complaint),
-		            level < LEASE_RETURN_LEVEL ? ERR_TIMEOUT : ERR_OK);
-		CU_ASSERT_FALSE(consensus_has_majority(follower));
-		cluster_finish(&cluster);
-	}
+	struct complaint complaint;
+	start_cluster();
+	struct consensus *follower = cluster_follower(&cluster)->consensus;
+	CHECK_EQUAL(consensus_return_lease(follower, deadline_in(PATIENCE_MS), &complaint), ERR_OK);
+	CU_ASSERT_FALSE(consensus_has_majority(follower));
+	cluster_finish(&cluster);
 }
 
-static bool is_queue_empty(struct peer *peer)
+static atomic_bool has_advised_upgrade;
+
+static void note_advice(enum log_level, const char *, const char *text)
 {
-	pthread_mutex_lock(&peer->lock);
-	bool is_empty = peer->queued == 0;
-	pthread_mutex_unlock(&peer->lock);
-	return is_empty;
+	if (strstr(text, "id=3 ") && strstr(text, GREETING_TOO_OLD_TEXT))
+		has_advised_upgrade = true;
 }
 
-/* The message is queued while the leader is down. The leader then starts again, with the same
- * program or an older one. */
-static void queued_message_is_not_sent_to_a_node_that_went_back(void)
+static void peer_that_is_too_old_is_absent_until_it_is_upgraded(void)
 {
-	for (uint32_t level = LEASE_RETURN_LEVEL - 1; level <= LEASE_RETURN_LEVEL; level++) {
-		struct complaint complaint;
-		struct node *leader = start_cluster(LEASE_RETURN_LEVEL);
-		struct consensus *follower = cluster_follower(&cluster)->consensus;
-		struct peer *peer = peers_find(follower->peers, node_status(leader).self.id);
-		ended_connections = sent_returns = 0;
-		pthread_mutex_lock(&reconnect_lock);
-		kill_node(leader);
-		AWAIT("both connections to the leader to end", ended_connections >= 2);
-		CHECK_EQUAL(consensus_return_lease(follower, deadline_in(PATIENCE_MS), &complaint),
-		            ERR_TIMEOUT);
-		cluster.level = level;
-		node_must_start(leader);
-		pthread_mutex_unlock(&reconnect_lock);
-		AWAIT_EXPIRING("the queue to be sent", is_queue_empty(peer));
-		cluster_finish(&cluster);
-		CHECK_EQUAL(sent_returns > 0, level == LEASE_RETURN_LEVEL);
-	}
+	cluster_init(&cluster, 3, 0);
+	struct node *old = &cluster.nodes[2];
+	log_set_observer(note_advice);
+	node_must_start(old);
+	cluster.level++;
+	node_must_start(&cluster.nodes[0]);
+	node_must_start(&cluster.nodes[1]);
+
+	node_propose(&cluster.nodes[0], 1);
+	struct peer *peer = peers_find(cluster.nodes[0].consensus->peers, old->id);
+	AWAIT_EXPIRING("the old peer to count as absent", peer->is_refusing);
+	AWAIT_EXPIRING("the advice to upgrade", has_advised_upgrade);
+	CU_ASSERT_FALSE(consensus_has_majority(old->consensus));
+	CHECK_EQUAL(old->fatals + old->expelled + old->left_behind, 0);
+
+	node_stop(old);
+	node_must_start(old);
+	node_catches_up(old, consensus_applied(cluster.nodes[0].consensus));
+	cluster_finish(&cluster);
 }
 
 static bool is_connected(struct peer *peer)
@@ -178,7 +158,7 @@ static bool is_connected(struct peer *peer)
 /* Without the duplicate of its socket, peer_interrupt could not end the connection. */
 static void connection_that_cannot_be_interrupted_is_not_used(void)
 {
-	struct node *leader = start_cluster(LEASE_RETURN_LEVEL);
+	struct node *leader = start_cluster();
 	struct consensus *follower = cluster_follower(&cluster)->consensus;
 	struct peer *peer = peers_find(follower->peers, node_status(leader).self.id);
 	peer_without_descriptors = peer;
@@ -195,6 +175,6 @@ static void connection_that_cannot_be_interrupted_is_not_used(void)
 
 TESTS("lost peers", SAY(reconnect_waits_for_no_name_server_and_no_other_address),
       SAY(leader_is_lost_when_a_new_process_accepts_the_reconnect),
-      SAY(lease_is_returned_only_to_a_leader_that_knows_the_message),
-      SAY(queued_message_is_not_sent_to_a_node_that_went_back),
+      SAY(follower_returns_its_lease_to_the_leader),
+      SAY(peer_that_is_too_old_is_absent_until_it_is_upgraded),
       SAY(connection_that_cannot_be_interrupted_is_not_used))

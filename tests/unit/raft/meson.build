@@ -31,7 +31,7 @@ unit_programs += { 'raft-cluster': { 'needs': [cluster_dep, stepped_clock_dep], 
 ] } }
 foreach name : ['lost_peer', 'snapshots', 'stall', 'suspension']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', dependencies: [cluster_dep, stepped_clock_dep],
-    link_args: {'snapshots': '-Wl,--wrap=snapshot_source_next', 'lost_peer': '-Wl,--wrap=socket_get_peer,--wrap=address_connect,--wrap=link_seal,--wrap=dup'}.get(name, [])),
+    link_args: {'snapshots': '-Wl,--wrap=snapshot_source_next', 'lost_peer': '-Wl,--wrap=socket_get_peer,--wrap=address_connect,--wrap=dup'}.get(name, [])),
     suite: ['unit', 'raft'], timeout: 300)
 endforeach
 executable('bench-raft', 'bench.c', dependencies: cluster_dep, build_by_default: false)

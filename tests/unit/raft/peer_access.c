@@ -1,6 +1,7 @@
 /* Admission of other nodes: the rule (access.c), and both ends of a greeting (greeting.c) over a
  * socket pair. */
 #include "common/base/secret.h"
+#include "raft/peer/confirmation.h"
 #include "raft/peer/peers_private.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
@@ -339,6 +340,59 @@ static void node_of_another_era_or_of_a_copy_is_refused(void)
 	check_is_refused_by(&callee);
 }
 
+static void caller_that_is_too_old_gets_no_verdict(void)
+{
+	reset_sides();
+	callee.greeter.level_min = caller.greeter.level + 1;
+	callee.remembers = false;
+	greet("b");
+	CHECK_EQUAL(callee.err, ERR_REFUSED);
+	CU_ASSERT_TRUE(callee.greeted.is_too_old);
+	CHECK_EQUAL(caller.err, ERR_CLOSED);
+	CU_ASSERT_FALSE(caller.greeted.is_forgetful);
+}
+
+static void verdict_of_a_callee_that_is_too_old_is_ignored(void)
+{
+	reset_sides();
+	caller.greeter.level_min = callee.greeter.level + 1;
+	callee.remembers = false;
+	greet("b");
+	CHECK_EQUAL(caller.err, ERR_REFUSED);
+	CU_ASSERT_TRUE(caller.greeted.is_too_old);
+	CU_ASSERT_FALSE(caller.greeted.is_forgetful);
+}
+
+/* Otherwise old nodes that return after a recovery could form a second cluster. */
+static void caller_that_is_too_old_still_learns_that_it_was_left_behind(void)
+{
+	reset_sides();
+	callee.greeter.level_min = caller.greeter.level + 1;
+	callee.era = 2;
+	greet("b");
+	CHECK_EQUAL(caller.greeted.era_order, ERA_LATER);
+}
+
+static void short_confirmation_has_no_level_and_no_era(void)
+{
+	struct confirmation read;
+	struct buf packed;
+	buf_init(&packed, LINK_PAYLOAD_EARLY_MAX);
+	confirmation_pack(&(struct confirmation){ .level = 9, .era = 9 }, &packed);
+
+	/* The verdict, the incarnation and an empty address; then the same up to `copy`. */
+	static const size_t sizes[] = { 25, 85 };
+	for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
+		struct link_frame frame = { .kind = LINK_CONFIRM,
+			                    .payload = packed.data,
+			                    .size = sizes[i] };
+		CHECK_EQUAL(confirmation_parse(&frame, &read), ERR_OK);
+		CHECK_EQUAL(read.level, 0);
+		CHECK_EQUAL(read.era, ERA_UNKNOWN);
+	}
+	buf_finish(&packed);
+}
+
 /* The keys of a connection depend on it, so that its frames cannot be replayed on another. */
 static void each_hello_has_a_new_nonce(void)
 {
@@ -383,4 +437,8 @@ TESTS_WITH("raft: peer_access", create_credentials, destroy_credentials,
            SAY(open_connection_ends_with_its_authority),
            SAY(open_connection_outlasts_its_certificate),
            SAY(node_with_another_state_folder_is_refused_on_both_ends),
-           SAY(node_of_another_era_or_of_a_copy_is_refused), SAY(each_hello_has_a_new_nonce))
+           SAY(node_of_another_era_or_of_a_copy_is_refused),
+           SAY(caller_that_is_too_old_gets_no_verdict),
+           SAY(verdict_of_a_callee_that_is_too_old_is_ignored),
+           SAY(caller_that_is_too_old_still_learns_that_it_was_left_behind),
+           SAY(short_confirmation_has_no_level_and_no_era), SAY(each_hello_has_a_new_nonce))

@@ -164,8 +164,8 @@ static void a_node_that_applies_nothing_does_not_hold_things_up(void)
 	fake_destroy(world);
 }
 
-/* Node 4, whose answers take so long, as of a program that asks its leader if it has no lease, or of an older one. */
-static struct fake_world *with_learner(int64_t answers_after_ms, bool asks)
+/* Node 4, whose answers take so long. */
+static struct fake_world *with_learner(int64_t answers_after_ms)
 {
 	struct fake_world *world = fake_settled_leader();
 	struct consensus_node node = fake_node(4);
@@ -175,8 +175,7 @@ static struct fake_world *with_learner(int64_t answers_after_ms, bool asks)
 	fake_followers_agree(world, 4);
 	contact_say(world, 2, 3, true);
 	contact_say(world, 3, 3, true);
-	if (asks)
-		CHECK_EQUAL(fake_receive(world, 4, &parted), ERR_OK);
+	CHECK_EQUAL(fake_receive(world, 4, &parted), ERR_OK);
 	driver_contact_of(world->driver, 4)->timed = 0; /* time has passed in this world */
 	contact_restart_lag(world, 4);
 	m.contact.heard = (uint64_t)(world->now.ms - answers_after_ms);
@@ -186,7 +185,7 @@ static struct fake_world *with_learner(int64_t answers_after_ms, bool asks)
 
 static void a_learner_that_is_far_away_has_no_lease_and_is_not_waited_for(void)
 {
-	struct fake_world *world = with_learner(200, true);
+	struct fake_world *world = with_learner(200);
 	CU_ASSERT_FALSE(said_to(world, 4)->contact_result.granted);
 	CU_ASSERT_EQUAL(said_to(world, 4)->contact_result.age_ms, CONTACT_AGE_ASK);
 	fake_pass(world, MARGIN_MS);
@@ -197,7 +196,7 @@ static void a_learner_that_is_far_away_has_no_lease_and_is_not_waited_for(void)
 
 static void a_learner_that_is_near_is_waited_for(void)
 {
-	struct fake_world *world = with_learner(5, true);
+	struct fake_world *world = with_learner(5);
 	CU_ASSERT_TRUE(said_to(world, 4)->contact_result.granted);
 	fake_pass(world, MARGIN_MS);
 	settle(world, 5, 3);
@@ -210,7 +209,7 @@ static void a_learner_that_is_near_is_waited_for(void)
 static void a_far_witness_gives_no_lease_to_a_far_learner(void)
 {
 	for (uint64_t witness = 0; witness <= 3; witness += 3) {
-		struct fake_world *world = with_learner(5, true);
+		struct fake_world *world = with_learner(5);
 		struct contact *learner = driver_contact_of(world->driver, 4);
 		world->witness = witness;
 		driver_contact_of(world->driver, 3)->smoothed_ms = learner->smoothed_ms *= 40;
@@ -220,17 +219,10 @@ static void a_far_witness_gives_no_lease_to_a_far_learner(void)
 	}
 }
 
-static void a_learner_that_would_not_ask_keeps_its_lease(void)
-{
-	struct fake_world *world = with_learner(200, false);
-	CU_ASSERT_TRUE(said_to(world, 4)->contact_result.granted);
-	fake_destroy(world);
-}
-
 /* Its answers are quick, but a large entry takes seconds: one change waits for the lease that it had. */
 static void a_learner_that_becomes_slow_loses_its_lease(void)
 {
-	struct fake_world *world = with_learner(5, true);
+	struct fake_world *world = with_learner(5);
 	contact_say(world, 4, 3, true);
 	uint64_t number = 9;
 	struct id id = { { 9 } };
@@ -372,7 +364,7 @@ TESTS("raft settle", SAY(an_index_is_settled_when_all_have_said_that_they_applie
       SAY(a_new_leader_waits_for_the_grants_of_those_before_it), SAY(a_new_leader_need_not_wait_for_grants_that_have_ended),
       SAY(a_node_that_applies_nothing_does_not_hold_things_up),
       SAY(a_learner_that_is_far_away_has_no_lease_and_is_not_waited_for), SAY(a_far_witness_gives_no_lease_to_a_far_learner),
-      SAY(a_learner_that_is_near_is_waited_for), SAY(a_learner_that_would_not_ask_keeps_its_lease),
+      SAY(a_learner_that_is_near_is_waited_for),
       SAY(a_learner_that_becomes_slow_loses_its_lease), SAY(a_node_that_was_removed_is_waited_for_too), SAY(a_follower_asks_the_leader_and_the_next_one_anew),
       SAY(a_follower_that_voted_asks_the_new_leader_at_once), SAY(a_follower_is_told_once_it_is_settled), SAY(what_is_not_committed_is_not_settled),
       SAY(a_sole_voter_is_in_contact_and_settles_by_itself), SAY(settling_ends_at_its_deadline))

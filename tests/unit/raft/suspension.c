@@ -198,19 +198,6 @@ static void suspended_node_defers_until_it_is_in_contact_again(void)
 	finish_cluster();
 }
 
-static void suspended_node_defers_to_a_leader_of_an_older_version(void)
-{
-	cluster_init(&cluster, 3, 0);
-	cluster.level = 1;
-	cluster_start(&cluster);
-	struct node *leader = cluster_leader(&cluster), *full = suspend_follower();
-	let_time_pass(MINUTE_MS / 20);
-	CU_ASSERT(consensus_defers(full->consensus));
-	node_stop(find_third(leader, full));
-	AWAIT_EXPIRING("the node to serve", !consensus_defers(full->consensus));
-	finish_cluster();
-}
-
 static void suspended_node_defers_to_a_peer_out_of_contact_only_after_a_revocation(void)
 {
 	start_cluster(3);
@@ -265,7 +252,6 @@ TESTS("suspension", SAY(single_node_suspends_on_a_full_disk_and_resumes),
       SAY(failed_checkpoint_of_the_log_suspends), SAY(failed_snapshot_suspends_and_is_postponed),
       SAY(machine_error_suspends_only_if_it_is_of_the_disk),
       SAY(suspended_node_defers_until_it_is_in_contact_again),
-      SAY(suspended_node_defers_to_a_leader_of_an_older_version),
       SAY(suspended_node_defers_to_a_peer_out_of_contact_only_after_a_revocation),
       SAY(suspended_node_does_not_defer_to_a_witness_out_of_contact),
       SAY(all_nodes_serve_while_all_disks_are_full))
