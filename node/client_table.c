@@ -22,7 +22,7 @@
 
 struct client_entry {
 	char name[IDENTITY_NAME_MAX + 1], origin[64];
-	Craton__Library library;
+	Craton__Library library;       /* only for `craton` of 0.6.0 */
 	char version[32], program[65]; /* from the last connection of a library */
 	uint8_t key[SHA256_SIZE];
 	int64_t expires_ms, last_ms; /* wall clock */
@@ -75,18 +75,6 @@ static struct client_entry *claim_entry_locked(struct client_table *table, const
 	return entry;
 }
 
-/* Works out the release of a client's library. Libraries up to 0.2.0 send no version. Of these,
- * only 0.2.0 fills the field `era`, and not on every connection. So if an earlier connection
- * (`before`) has shown 0.2.0, that result is kept. */
-static Craton__Library classify_library(const Craton__Hello *hello, Craton__Library before)
-{
-	if (*hello->version)
-		return CRATON__LIBRARY__LIBRARY_VERSIONED;
-	if (hello->era || before == CRATON__LIBRARY__LIBRARY_0_2_0)
-		return CRATON__LIBRARY__LIBRARY_0_2_0;
-	return CRATON__LIBRARY__LIBRARY_UNVERSIONED;
-}
-
 /* Records the library that has sent `hello`, and returns true if it has changed. Other programs,
  * such as `craton doctor`, use a client's certificate too, and are ignored. */
 static bool note_library(struct client_entry *entry, const Craton__Hello *hello)
@@ -94,11 +82,8 @@ static bool note_library(struct client_entry *entry, const Craton__Hello *hello)
 	if (strncmp(hello->program, LIBRARY_PROGRAM, strlen(LIBRARY_PROGRAM)) != 0)
 		return false;
 
-	Craton__Library library = classify_library(hello, entry->library);
-	bool is_changed = library != entry->library ||
-	                  strncmp(entry->version, hello->version, sizeof entry->version - 1) != 0;
-
-	entry->library = library;
+	bool is_changed = strncmp(entry->version, hello->version, sizeof entry->version - 1) != 0;
+	entry->library = CRATON__LIBRARY__LIBRARY_VERSIONED;
 	snprintf(entry->version, sizeof entry->version, "%s", hello->version);
 	snprintf(entry->program, sizeof entry->program, "%s", hello->program);
 	return is_changed;
@@ -133,19 +118,6 @@ struct client_entry *client_table_connect(struct client_table *table,
 	if (is_urgent)
 		routine_wake(table->routine);
 	return entry;
-}
-
-void client_table_note_member_list(struct client_table *table, struct client_entry *entry)
-{
-	if (!entry)
-		return;
-
-	pthread_mutex_lock(&table->lock);
-	if (entry->library == CRATON__LIBRARY__LIBRARY_UNVERSIONED) {
-		entry->library = CRATON__LIBRARY__LIBRARY_0_2_0;
-		table->is_changed = true;
-	}
-	pthread_mutex_unlock(&table->lock);
 }
 
 void client_table_disconnect(struct client_table *table, struct client_entry *entry)
@@ -241,8 +213,7 @@ bool client_table_parse(struct client_table *table, struct bytes file)
 /* ---- The file */
 
 /* The file ends with the SHA-256 of its protobuf message. These bytes precede the hash, and make it
- * look like the protobuf field 1000. Releases up to 0.5.0 know no hash: they skip it as an unknown
- * field, and write none. */
+ * look like the protobuf field 1000. A file that a release up to 0.5.0 has written has no hash. */
 static const uint8_t hash_field[] = { 0xc2, 0x3e, SHA256_SIZE };
 
 static bool has_wrong_hash(const struct buf *file)

@@ -38,10 +38,6 @@ struct client_entry *client_table_connect(struct client_table *table,
                                           const struct certificate_summary *certificate,
                                           const Craton__Hello *hello, const char *origin);
 
-/* Records that the client has asked for the list of members. A library of release 0.1.0 cannot do
- * that, so a library that sent no version must be of release 0.2.0. `entry` may be NULL. */
-void client_table_note_member_list(struct client_table *table, struct client_entry *entry);
-
 /* Records that one of the client's connections has ended. `entry` may be NULL. */
 void client_table_disconnect(struct client_table *table, struct client_entry *entry);
 

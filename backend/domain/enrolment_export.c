@@ -93,8 +93,7 @@ enum err ceremony_wrap_keys(struct ceremony *ceremony, CK_OBJECT_HANDLE transpor
 
 /* Appends the domain's RSA pair, if the token has one, to the wrapped domain keys in `out`. An HMAC
  * under the domain key follows, by which the new token knows that the pair comes from the domain.
- * The authenticated data ends with a sample key wrapped under each of the two wrapping keys.
- * Releases up to 0.5.0 neither send nor read these samples. */
+ * The authenticated data ends with a sample key wrapped under each of the two wrapping keys. */
 static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
                       CK_OBJECT_HANDLE courier, const struct domain_keys *keys, struct buf *out)
 {

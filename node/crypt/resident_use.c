@@ -92,11 +92,9 @@ static bool is_any_connected(struct node *node, const Craton__KeyHolders *holder
 }
 
 /* Replies that this node does not hold the resident key, and lists the members that do (the
- * holders). Client libraries up to 0.4.0 ignore that list, so the code must guide them too.
- * FAULT_UNABLE sends them to another member. CKR_DEVICE_REMOVED, their code for the loss of all
- * members, is returned if no holder is connected. Libraries before 0.3.0 try no further member
- * after CKR_DEVICE_REMOVED. So they get FAULT_UNABLE while any holder is listed, even one that this
- * node cannot reach. */
+ * holders). The code guides a call that ignores that list, because its key is the copy of a public
+ * key. FAULT_UNABLE sends it to another member. CKR_DEVICE_REMOVED, the code for the loss of all
+ * members, is returned if no holder is connected. */
 static CK_RV reply_absent(struct context *context, const Craton__Object *object)
 {
 	static const char text[] = "this node does not hold the resident key";
@@ -104,9 +102,7 @@ static CK_RV reply_absent(struct context *context, const Craton__Object *object)
 	if (!set_holders_body(context, object, false) || !consensus_in_contact(node->consensus))
 		return context_fail(context, CRATON__FAULT__FAULT_BUSY, text);
 
-	const Craton__KeyHolders *holders = context->reply->holders;
-	bool tries_all = context->request->knows_may_differ;
-	if (holders->n_nodes && (!tries_all || is_any_connected(node, holders)))
+	if (is_any_connected(node, context->reply->holders))
 		return context_fail(context, CRATON__FAULT__FAULT_UNABLE, text);
 
 	context->reply->may_differ = true;

@@ -265,12 +265,6 @@ static enum err check_call(const struct applicant *applicant, const struct enrol
 		                "cratond -c FILE join",
 		                config->name);
 
-	if (config->is_witness && !call->knows_witnesses)
-		return complain(complaint, ERR_CONFIG,
-		                "%s is a witness, and node %s is too old for that: upgrade every "
-		                "node, then run `craton cluster upgrade`",
-		                config->name, applicant->sponsor);
-
 	if (applicant->is_enrolled && !config->is_witness &&
 	    !domain_list_find(&applicant->domains, call->domain))
 		return refuse_domain(applicant, complaint);

@@ -26,7 +26,7 @@ void enrol_call_write(const struct enrol_call *call, struct buf *out)
 	buf_add_u64(out, call->id);
 	buf_add_u8(out, call->is_member);
 	buf_add(out, call->domain, sizeof call->domain);
-	buf_add_u8(out, call->knows_witnesses);
+	buf_add_u8(out, true); /* a witness of 0.6.0 requires this byte */
 	if (call->is_trial)
 		buf_add_u8(out, true);
 }
@@ -37,11 +37,11 @@ enum err enrol_call_parse(const struct bytes *message, struct enrol_call *out)
 	out->id = cursor_u64(&cursor);
 	out->is_member = cursor_u8(&cursor);
 	const uint8_t *domain = cursor_bytes(&cursor, sizeof out->domain);
-	if (!domain || !out->id || out->id > INT32_MAX)
+	cursor_u8(&cursor);
+	if (cursor.failed || !out->id || out->id > INT32_MAX)
 		return ERR_MALFORMED;
 
 	memcpy(out->domain, domain, sizeof out->domain);
-	out->knows_witnesses = cursor.size && cursor_u8(&cursor);
 	out->is_trial = cursor.size && cursor_u8(&cursor);
 	return ERR_OK;
 }
@@ -62,11 +62,9 @@ enum err enrol_reply_parse(const struct bytes *message, struct enrol_reply *out)
 	*out = (struct enrol_reply){ .is_enrolled = cursor_u8(&cursor) };
 	const struct bytes complaint = read_block(&cursor);
 	out->request = read_block(&cursor);
-	if (cursor.size) { /* the reply of release 0.2.0 ends here */
-		out->certificate = read_block(&cursor);
-		out->csr = read_block(&cursor);
-	}
-	out->is_witness = cursor.size && cursor_u8(&cursor) && out->is_enrolled;
+	out->certificate = read_block(&cursor);
+	out->csr = read_block(&cursor);
+	out->is_witness = cursor_u8(&cursor) && out->is_enrolled;
 	if (cursor.failed || complaint.size >= sizeof out->complaint.text)
 		return ERR_MALFORMED;
 

@@ -15,15 +15,13 @@
  *
  * The messages are encoded as follows. A block is a big-endian u32 length and that many bytes.
  *
- *   call  = u64 member id ‖ u8 is a member ‖ domain id (32) ‖ u8 knows witnesses ‖ u8 is a trial
+ *   call  = u64 member id ‖ u8 is a member ‖ domain id (32) ‖ u8 1 ‖ u8 is a trial
  *   reply = u8 has the keys ‖ block complaint ‖ block request ‖ block certificate ‖ block CSR ‖
  *           u8 is a witness
  *   grant = block answer ‖ block authorities ‖ block certificate ‖ block cluster secret ‖
  *           block host
  *
- * The last field of a call is sent only for a trial. Up to release 0.3.0 a call ends after the
- * domain id. A reply ends after the request up to release 0.2.0, and after the CSR in release
- * 0.3.0.
+ * The last field of a call is sent only for a trial.
  *
  * The request of a host with a join code, or of a spare token, is unsigned. A witness, which has no
  * token, acts like a host whose token holds the keys already. */
@@ -130,11 +128,6 @@ struct enrol_call {
 	/* The id of the cluster's domain, that is, of the set of wrapping keys that its tokens
 	 * share. */
 	uint8_t domain[DOMAIN_ID_SIZE];
-
-	/* True if the release of the node that sends this message supports witnesses (nodes that
-	 * vote but have no token). An older node would mistake a witness for a node with a
-	 * token. */
-	bool knows_witnesses;
 
 	/* True if the node only looks at the host, which must not keep `id`. */
 	bool is_trial;

@@ -103,7 +103,6 @@ static enum err fetch_request(struct sponsor_call *call, struct complaint *compl
 	struct enrol_call first = { .id = call->member->id,
 		                    .is_member = call->member->stage ==
 		                                 CRATON__MEMBER_STAGE__MEMBER_ADMITTED,
-		                    .knows_witnesses = true,
 		                    .is_trial = call->is_trial };
 	struct buf message;
 	memcpy(first.domain, domain_id(call->node->domain), DOMAIN_ID_SIZE);

@@ -93,10 +93,6 @@ struct client {
 	 * C_SignInit in advance. */
 	struct preinit_last last_signature;
 
-	/* The last request that an older library was told to retry on other members
-	 * (token_failure.h). */
-	struct deferred_request deferred;
-
 	/* The last request that was sent to other members because the token fails its self-test. */
 	struct deferred_request diverted;
 

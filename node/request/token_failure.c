@@ -2,7 +2,6 @@
 #include "backend/token/answer.h"
 #include "common/base/log/log.h"
 #include "node/health/health.h"
-#include "node/proof/proof.h"
 #include "node/request/context.h"
 #include "common/messages/bytes.h"
 #include <string.h>
@@ -12,13 +11,9 @@
  * have been a transient fault that hid the operation's real error. */
 #define REPEATS_MAX 2
 
-/* After a reply with FAULT_NOT_SERVING, the client libraries of releases 0.1.0 and 0.2.0 send their
- * calls to other members for this many milliseconds. */
+/* A request that follows a diverted one within this many milliseconds is served, although the token
+ * fails its self-test (prefer_other_members). */
 #define REST_MS 200
-
-/* The most times in a row that defer_once sends a client to other members instead of returning the
- * token's error. There is no limit for CKR_DEVICE_ERROR. */
-#define DEFERRALS_MAX 6
 
 static CK_RV fail_as_not_serving(struct context *context, CK_RV rv)
 {
@@ -184,36 +179,10 @@ static void hash_request(const Craton__Request *request, uint8_t out[SHA256_SIZE
 	sha256(parts, sizeof parts / sizeof *parts, out);
 }
 
-/* Makes a client library of release 0.1.0 or 0.2.0 try the other members before it accepts the
- * token's error `rv`. Such a library tries another member only after a fault, and then keeps trying
- * until its deadline. So the first reply is a fault. If the same request comes back within REST_MS,
- * or at any time in the case of a mutation, the other members have failed too, and `rv` is
- * returned. Slow members can make the request come back later than that. So `rv` is also returned
- * after DEFERRALS_MAX faults in a row, unless it is CKR_DEVICE_ERROR. */
-static CK_RV defer_once(struct context *context, CK_RV rv, int64_t begun_ms)
-{
-	struct deferred_request *last = &context->client->deferred;
-	struct deferred_request now = { .at_ms = clock_ms() };
-	hash_request(context->request, now.digest);
-
-	bool is_same = memcmp(last->digest, now.digest, sizeof now.digest) == 0;
-	bool has_returned = is_same &&
-	                    (is_mutation(context->request) || begun_ms - last->at_ms < REST_MS);
-	now.count = is_same ? last->count + 1 : 1;
-	bool is_deferred_enough = rv != CKR_DEVICE_ERROR && now.count > DEFERRALS_MAX;
-	if (has_returned || is_deferred_enough) {
-		*last = (struct deferred_request){ .at_ms = 0 };
-		return rv;
-	}
-
-	*last = now;
-	return fail_as_not_serving(context, rv);
-}
-
 /* Handles the error `rv` with which the token has refused a request, so that the client library
  * tries other members. That is worthwhile even if all tokens are of one model: they may differ in
  * their policies, or one may have a fault that the health check does not see. */
-static CK_RV mark_refusal(struct context *context, CK_RV rv, int64_t begun_ms)
+static CK_RV mark_refusal(struct context *context, CK_RV rv)
 {
 	/* No other member can continue a multi-part operation, so `rv` is returned as it is. Only
 	 * CKR_DEVICE_ERROR becomes a fault, after which the library begins the operation again, at
@@ -221,9 +190,9 @@ static CK_RV mark_refusal(struct context *context, CK_RV rv, int64_t begun_ms)
 	if (context->failure.is_bound)
 		return rv == CKR_DEVICE_ERROR ? fail_as_not_serving(context, rv) : rv;
 
-	if (!context->request->knows_may_differ &&
-	    (rv == CKR_DEVICE_ERROR || proofs_are_tokens_unlike(context->node)))
-		return defer_once(context, rv, begun_ms);
+	/* `craton` turns to another member only after a fault. */
+	if (rv == CKR_DEVICE_ERROR && !request_type(context->request)->is_from_library)
+		return fail_as_not_serving(context, rv);
 
 	context->reply->may_differ = true;
 	return rv;
@@ -257,7 +226,7 @@ static uint64_t list_needed_algorithms(const Craton__Request *request)
 	    body == BODY(ENCAPSULATE_KEY))
 		needed |= ALGORITHM_BIT(ALGORITHM_RANDOM);
 
-	if (type->demand == DEMAND_BY_PAIR)
+	if (body == BODY(GENERATE_KEY_PAIR))
 		needed |= ALGORITHM_BIT(ALGORITHM_PAIR_GENERATION);
 	else if (type->creation == CREATION_GENERATE)
 		needed |= ALGORITHM_BIT(ALGORITHM_SECRET_GENERATION);
@@ -299,12 +268,12 @@ static bool may_go_elsewhere(const struct context *context)
 static CK_RV prefer_other_members(struct context *context)
 {
 	struct deferred_request *last = &context->client->diverted;
-	struct deferred_request now = { .at_ms = clock_ms(), .count = 1 };
+	struct deferred_request now = { .at_ms = clock_ms(), .is_awaited = true };
 	hash_request(context->request, now.digest);
 
-	bool is_same = last->count && memcmp(last->digest, now.digest, sizeof now.digest) == 0;
+	bool is_same = last->is_awaited && memcmp(last->digest, now.digest, sizeof now.digest) == 0;
 	if (is_same || now.at_ms - last->at_ms < REST_MS) {
-		last->count = 0;
+		last->is_awaited = false;
 		return CKR_OK;
 	}
 
@@ -329,7 +298,6 @@ static CK_RV admit_to_failing_token(struct context *context)
 CK_RV token_failure_run(struct context *context, request_handler *handler)
 {
 	struct token_failure *failure = &context->failure;
-	int64_t begun_ms = context->begun_ms;
 
 	failure->fails_self_test = health_get_failing(context->node->health) != 0;
 	if (failure->fails_self_test && admit_to_failing_token(context) != CKR_OK)
@@ -344,5 +312,5 @@ CK_RV token_failure_run(struct context *context, request_handler *handler)
 
 	bool is_refusal = rv != CKR_OK && failure->is_refused &&
 	                  context->reply->fault == CRATON__FAULT__FAULT_NONE;
-	return is_refusal ? mark_refusal(context, rv, begun_ms) : rv;
+	return is_refusal ? mark_refusal(context, rv) : rv;
 }

@@ -16,13 +16,7 @@
  * judges the token. If every member's result is wrong, the application gets CKR_DEVICE_ERROR.
  *
  * While the token fails that test, requests that need a failing algorithm get FAULT_NOT_SERVING.
- * Other requests get it once, so that the token serves them only if no other member does.
- *
- * The libraries 0.1.0 and 0.2.0 ignore Reply.may_differ. So that they try the other members, they
- * first get FAULT_NOT_SERVING in place of CKR_DEVICE_ERROR, and in place of any refusal if the
- * members have different token models. They get the real code when they repeat the request on the
- * same connection: a mutation at any time, another request within 200 ms. A code other than
- * CKR_DEVICE_ERROR is held back at most six times in a row. */
+ * Other requests get it once, so that the token serves them only if no other member does. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/cryptoki/cryptoki.h"
@@ -95,8 +89,8 @@ struct deferred_request {
 	/* The monotonic time at which the fault was given, in milliseconds. */
 	int64_t at_ms;
 
-	/* The number of times in a row that this request has got the fault. */
-	unsigned count;
+	/* True until the node has served a further request in its place. */
+	bool is_awaited;
 };
 
 /* Runs `handler`, and runs it again, at most twice, while the cause of a token error is in doubt.

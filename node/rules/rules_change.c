@@ -59,7 +59,7 @@ static CK_RV apply(const struct asker *asker, const struct attribute_list *befor
 /* The record has a KMIP object's name, its state, which decides the uses, and facts about its value. */
 static bool follows_kmip_record(const struct kmip_head *head, CK_ATTRIBUTE_TYPE type)
 {
-	/* `craton key retire` of 0.4.0 does not recognise an extended record, and would report a pre-active key as retired. */
+	/* The end date would make a pre-active key look retired. */
 	if (type == CKA_END_DATE)
 		return head->is_extended;
 

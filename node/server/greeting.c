@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/log/log.h"
+#include "common/base/log/reminder.h"
 #include "common/messages/bytes.h"
 #include "node/access.h"
 #include "node/admin/status/status.h"
@@ -18,6 +19,9 @@
 
 #define PROTOCOL 1
 
+#define ADVICE_RESTART_CLIENT \
+	"upgrade Craton on the client's host, and restart the application with the new library"
+
 static bool hello_body(struct node *node, Craton__Reply *reply)
 {
 	struct id cluster;
@@ -28,7 +32,7 @@ static bool hello_body(struct node *node, Craton__Reply *reply)
 	body->protocol = PROTOCOL;
 	body->node = strdup(node->config->name);
 	body->era = directory_era(node->directory);
-	body->knows_pkcs11_3_2 = true;
+	body->knows_pkcs11_3_2 = true; /* only for libraries of 0.6.0 */
 	if (directory_cluster_id(node->directory, &cluster))
 		wire_set_bytes(&body->cluster, cluster.bytes, ID_SIZE);
 	return body->node != NULL;
@@ -91,6 +95,20 @@ static void refuse_certificate(struct node *node, const struct client *client,
 		reply->revocation = verdict.revocation;
 }
 
+/* Refuses a program that is so old that it sends no version. The log has the advice too, because
+ * some of these programs do not show the reply's text. */
+static void refuse_as_too_old(const struct client *client, Craton__Reply *reply)
+{
+	static struct seldom seldom;
+	unsigned suppressed;
+	if (seldom_may_tell(&seldom, &suppressed))
+		log_warn("node", "client too old client=%s origin=%s suppressed=%u do=\"%s\"",
+		         client->name, client->origin, suppressed, ADVICE_RESTART_CLIENT);
+
+	set_fault(reply, CRATON__FAULT__FAULT_REFUSED,
+	          "this library or command is of release 0.2.0 or earlier; " ADVICE_RESTART_CLIENT);
+}
+
 /* Decides whether the client may connect, and replies to its Hello. Returns ERR_OK if the client is
  * accepted, and has been told so. */
 static enum err answer_hello(struct connection *connection, struct client *client,
@@ -121,6 +139,8 @@ static enum err answer_hello(struct connection *connection, struct client *clien
 		          "this client may not connect: use a client certificate, or add the local "
 		          "user to "
 		          "[listen] users in cratond.conf");
+	else if (!*request->hello->version)
+		refuse_as_too_old(client, reply);
 	else if (directory_applied(node->directory) &&
 	         left_behind_is_known_to(node, request->hello->era))
 		set_fault(reply, CRATON__FAULT__FAULT_REFUSED,
@@ -165,8 +185,7 @@ uint64_t greeting_number_client(const struct client *client)
 }
 
 /* Returns a number that identifies the client's process in the node's queues. On the Unix socket,
- * `origin` holds the process id. Over TLS the process id comes from the Hello. Libraries up to
- * 0.5.0 do not send it, so all their processes of one program on one host count as one. */
+ * `origin` holds the process id. Over TLS the process id comes from the Hello. */
 static uint64_t number_process(const struct client *client, const Craton__Hello *hello)
 {
 	const struct bytes parts[] = {

@@ -115,7 +115,6 @@ CK_RV answer_member_list(struct context *context)
 {
 	struct membership_state state;
 	struct node *node = context->node;
-	client_table_note_member_list(node->clients, context->client->entry);
 	if (context->request->member_list->timer_run)
 		sightings_note_timer(
 			client_table_get_sightings(node->clients), context->client->sighting,

@@ -122,6 +122,7 @@ static void raw_say_hello(struct raw *raw)
 	size_t done = 0;
 	short events;
 	body.protocol = 1;
+	body.version = (char *)(uintptr_t)"1.0.0";
 	body.program = (char *)(uintptr_t)"hostile";
 	size_t size = craton__request__pack(&request, packed);
 	raw_send(raw, (uint32_t)size + 1, FRAME_REQUEST, packed, size);

@@ -248,12 +248,11 @@ static void check_call(struct enrol_call call, const char *refusal)
 	introduction_end(&introduction);
 }
 
-static void witness_refuses_another_id_and_a_sponsor_that_is_too_old(void)
+static void witness_refuses_another_id(void)
 {
 	restart_host(2);
-	check_call((struct enrol_call){ .id = 3, .knows_witnesses = true }, "is that of id 2");
-	check_call((struct enrol_call){ .id = 2 }, "too old");
-	check_call((struct enrol_call){ .id = 2, .knows_witnesses = true }, "");
+	check_call((struct enrol_call){ .id = 3 }, "is that of id 2");
+	check_call((struct enrol_call){ .id = 2 }, "");
 	restart_host(0);
 }
 
@@ -261,5 +260,4 @@ TESTS_WITH("node: applicant", start_host, stop_host, SAY(probe_tells_that_the_ho
            SAY(only_the_right_code_and_name_are_accepted),
            SAY(silent_connections_do_not_block_the_sponsor),
            SAY(silent_connections_evict_only_those_of_their_address),
-           SAY(proof_of_the_code_does_not_pass_a_relay),
-           SAY(witness_refuses_another_id_and_a_sponsor_that_is_too_old))
+           SAY(proof_of_the_code_does_not_pass_a_relay), SAY(witness_refuses_another_id))

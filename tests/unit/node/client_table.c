@@ -64,17 +64,12 @@ static void version_is_that_of_the_last_library(void)
 	struct client_table *table = client_table_create(folder);
 	CU_ASSERT_PTR_NULL(connect_client(table, "admin:me", "craton", "9.0.0"));
 	struct client_entry *entry = connect_client(table, "client:web", "craton doctor", "9.0.0");
-	client_table_note_member_list(table, entry);
 	check_only_client(table, CRATON__LIBRARY__LIBRARY_NONE, "", 1);
-	connect_client(table, "client:web", LIBRARY, "");
-	check_only_client(table, CRATON__LIBRARY__LIBRARY_UNVERSIONED, "", 2);
-	client_table_note_member_list(table, entry);
-	connect_client(table, "client:web", LIBRARY, "");
-	check_only_client(table, CRATON__LIBRARY__LIBRARY_0_2_0, "", 3);
+	connect_client(table, "client:web", LIBRARY, "0.4.0");
 	connect_client(table, "client:web", LIBRARY, "0.3.0");
 	connect_client(table, "client:web", "craton doctor", "9.0.0");
 	client_table_disconnect(table, entry);
-	check_only_client(table, CRATON__LIBRARY__LIBRARY_VERSIONED, "0.3.0", 4);
+	check_only_client(table, CRATON__LIBRARY__LIBRARY_VERSIONED, "0.3.0", 3);
 	end_table(table);
 }
 

@@ -202,31 +202,20 @@ static void other_text_is_malformed(void)
 		            ERR_MALFORMED);
 }
 
-static void reply_of_release_0_2_0_parses(void)
+static void call_and_reply_without_their_last_byte_are_malformed(void)
 {
-	static const uint8_t message[] = { 0, 0, 0, 0, 0, 0, 0, 0, 2, 'h', 'i' };
-	struct enrol_reply reply;
-	CHECK_EQUAL(enrol_reply_parse(&(struct bytes){ message, sizeof message }, &reply), ERR_OK);
-	CHECK_EQUAL(reply.request.size, 2);
-	CHECK_EQUAL(reply.certificate.size + reply.csr.size, 0);
-}
-
-/* Release 0.3.0 writes both messages without their last byte. */
-static void messages_of_release_0_3_0_tell_of_no_witness(void)
-{
-	struct enrol_call call = { .id = 3, .knows_witnesses = true };
+	struct enrol_call call = { .id = 3 };
 	struct enrol_reply reply = { .is_enrolled = true, .is_witness = true };
 	buf_reset(&text);
 	buf_reset(&out);
 	enrol_call_write(&call, &text);
 	enrol_reply_write(&reply, &out);
 	for (size_t cut = 0; cut <= 1; cut++) {
+		enum err wanted = cut ? ERR_MALFORMED : ERR_OK;
 		CHECK_EQUAL(enrol_call_parse(&(struct bytes){ text.data, text.size - cut }, &call),
-		            ERR_OK);
+		            wanted);
 		CHECK_EQUAL(enrol_reply_parse(&(struct bytes){ out.data, out.size - cut }, &reply),
-		            ERR_OK);
-		CHECK_EQUAL(call.knows_witnesses, !cut);
-		CHECK_EQUAL(reply.is_witness, !cut);
+		            wanted);
 	}
 }
 
@@ -261,7 +250,6 @@ TESTS_WITH("node: enrolment", set_up, tear_down,
            SAY(changed_request_is_refused_or_unsigned_or_the_same),
            SAY(answer_is_valid_for_its_request_only), SAY(unsigned_request_names_its_token),
            SAY(lower_level_of_a_request_is_signed), SAY(node_refuses_an_unsigned_answer),
-           SAY(other_text_is_malformed), SAY(reply_of_release_0_2_0_parses),
-           SAY(messages_of_release_0_3_0_tell_of_no_witness),
+           SAY(other_text_is_malformed), SAY(call_and_reply_without_their_last_byte_are_malformed),
            SAY(host_that_asks_for_the_domain_keys_is_no_witness),
            SAY(grant_cannot_add_a_line_to_the_settings))

@@ -681,7 +681,6 @@ static void wrong_signature_of_the_right_key_is_repeated_once_and_never_returned
 	body.mechanism = &ecdsa;
 	body.data = (ProtobufCBinaryData){ sizeof digest, digest };
 	REQUEST(CRYPT, crypt, body);
-	request.knows_may_differ = true;
 
 	for (unsigned count = 0; count <= 2; count++) {
 		token.wrong_signatures = count;

@@ -116,6 +116,33 @@ static void hello_comes_first(void)
 	doors_close();
 }
 
+static void client_without_a_version_is_refused_and_logged(void)
+{
+	doors_open(0, 0);
+	struct address address = unix_door();
+	struct channel *channel = connect_to(&address, NULL);
+	Craton__Hello body = CRATON__HELLO__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply *reply = nullptr;
+	enum received received = RECEIVED_NOTHING;
+	short events;
+	body.protocol = 1;
+	request.body_case = CRATON__REQUEST__BODY_HELLO;
+	request.hello = &body;
+
+	log_listen();
+	CHECK_EQUAL(call_send_request(channel, &request), ERR_OK);
+	AWAIT("the reply to hello", call_receive_reply(channel, FRAME_SIZE_MAX_EARLY, PATIENCE_MS, &received, &reply, &events) != ERR_OK || received != RECEIVED_NOTHING);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(reply);
+	CHECK_EQUAL(reply->fault, CRATON__FAULT__FAULT_REFUSED);
+	CHECK_EQUAL(log_heard("client too old"), 1);
+	CU_ASSERT_FALSE(is_served(channel));
+
+	reply_free(reply);
+	channel_close(channel);
+	doors_close();
+}
+
 static enum err hello_in_era(uint64_t era)
 {
 	struct address address = unix_door();
@@ -342,7 +369,8 @@ static void only_an_admin_certificate_administers(void)
 
 TESTS_WITH("node server", NULL, the_end, SAY(who_says_nothing_is_dropped_in_time), SAY(who_talks_garbage_is_dropped_at_once),
       SAY(who_stops_in_the_middle_of_a_frame_is_dropped_in_time), SAY(a_stranger_cannot_make_us_take_memory),
-      SAY(hello_comes_first), SAY(applications_that_know_a_later_era_are_refused_and_that_is_logged_once),
+      SAY(hello_comes_first), SAY(client_without_a_version_is_refused_and_logged),
+      SAY(applications_that_know_a_later_era_are_refused_and_that_is_logged_once),
       SAY(beyond_the_limit_the_idle_give_way), SAY(but_not_for_strangers),
       SAY(silent_connections_take_no_place_from_clients),
       SAY(handshakes_under_way_have_a_larger_limit_than_silent_connections), SAY(silent_connections_do_not_evict_a_handshake_under_way),

@@ -140,7 +140,6 @@ struct result {
 	size_t size;
 };
 
-static bool is_library_old;
 static CK_MECHANISM_TYPE cipher;
 static size_t iv_size = 12; /* of GCM */
 static uint8_t plain[48] = "forty-eight bytes of text, or nearly so many";
@@ -148,7 +147,6 @@ static uint8_t plain[48] = "forty-eight bytes of text, or nearly so many";
 /* Output is added to that of the earlier requests. */
 static void send_request(Craton__Request *request, struct result *result)
 {
-	request->knows_may_differ = !is_library_old;
 	Craton__Reply *reply = talk_ask(&talk, request);
 	result->rv = (CK_RV)reply->rv;
 	result->fault = reply->fault;
@@ -261,7 +259,7 @@ static uint64_t count_token_errors(void)
 static void begin_with_key(void)
 {
 	fail_at(AT_NONE, CKR_OK, 0);
-	is_library_old = are_tokens_unlike = false;
+	are_tokens_unlike = false;
 	cipher = CKM_AES_GCM;
 	reply_free(key.reply);
 	begin();
@@ -367,33 +365,29 @@ static void odd_code_for_a_refused_parameter_becomes_the_standards(void)
 	set_gcm_answers(CASE_SHORT_IV, OUTCOME_STANDARD, CKR_OK);
 }
 
-static void older_library_gets_the_code_when_it_has_tried_the_others(void)
+static CK_RV answer_with_device_error(struct context *context)
 {
-	begin_with_key();
-	is_library_old = true;
-	fail_at(AT_GENERATE, CKR_DEVICE_ERROR, ALWAYS);
-	CHECK_EQUAL(generate_stored_key().fault, CRATON__FAULT__FAULT_NOT_SERVING);
-	/* another request id */
-	CHECK_EQUAL(generate_stored_key().fault, CRATON__FAULT__FAULT_NOT_SERVING);
-	talk.keep_request = true;
-	stepped_clock_advance(1000);
-	CHECK_RESULT(generate_stored_key(), CKR_DEVICE_ERROR, false);
-	talk.keep_request = false;
+	return token_failure_doubt(context, CKR_DEVICE_ERROR);
 }
 
-static void older_library_gets_a_refusal_at_once_only_among_like_tokens(void)
+static Craton__Fault fail_request(Craton__Request__BodyCase body)
+{
+	Craton__Request request = CRATON__REQUEST__INIT;
+	Craton__Reply reply = CRATON__REPLY__INIT;
+	struct context context = { .node = house.node, .request = &request, .reply = &reply };
+	request.body_case = body;
+	token_failure_run(&context, answer_with_device_error);
+
+	Craton__Fault fault = reply.fault;
+	context_clear_fault(&context);
+	return fault;
+}
+
+static void lasting_device_error_sends_an_administrator_to_another_member(void)
 {
 	begin_with_key();
-	is_library_old = true;
-	fail_at(AT_ENCRYPT, CKR_MECHANISM_PARAM_INVALID, ALWAYS);
-	CHECK_EQUAL(encrypt_plain().rv, CKR_MECHANISM_PARAM_INVALID);
-	are_tokens_unlike = true;
-	unsigned deferrals = 0;
-	while (deferrals < 100 && encrypt_plain().fault == CRATON__FAULT__FAULT_NOT_SERVING) {
-		deferrals++;
-		stepped_clock_advance(1000); /* the other members are slow */
-	}
-	CHECK_EQUAL(deferrals, 6);
+	CHECK_EQUAL(fail_request(BODY(SLOT_CREATE)), CRATON__FAULT__FAULT_NOT_SERVING);
+	CHECK_EQUAL(fail_request(BODY(INIT_TOKEN)), CRATON__FAULT__FAULT_NONE);
 }
 
 /* ---- verdicts */
@@ -605,13 +599,12 @@ TESTS_WITH("node token_failure", NULL, tear_down, SAY(passing_fault_is_no_error)
            SAY(lasting_error_of_a_healthy_token_is_the_result),
            SAY(loss_of_all_idle_sessions_is_no_error),
            SAY(refusal_has_the_standards_code_and_may_differ),
-           SAY(older_library_gets_the_code_when_it_has_tried_the_others),
+           SAY(lasting_device_error_sends_an_administrator_to_another_member),
            SAY(fault_of_the_device_is_no_invalid_wrapped_key),
            SAY(input_shorter_than_its_tag_has_the_wrong_length),
            SAY(every_wrong_padding_has_one_code),
            SAY(secret_of_an_impossible_size_is_not_unwrapped_as_a_cipher_key),
            SAY(key_that_the_token_cannot_load_again_is_not_created),
-           SAY(older_library_gets_a_refusal_at_once_only_among_like_tokens),
            SAY(plaintext_longer_than_its_ciphertext_is_not_passed_on),
            SAY(odd_code_for_a_wrong_tag_becomes_the_standards),
            SAY(fault_of_the_device_is_no_wrong_tag),

@@ -78,7 +78,6 @@ static struct key generate_private_key(CK_MECHANISM_TYPE type, bool is_token)
 /* Returns CKR_FUNCTION_FAILED for a fault. A reply without success must have no body. */
 static CK_RV send_request(Craton__Request *request)
 {
-	request->knows_may_differ = true;
 	Craton__Reply *reply = talk_ask(&talk, request);
 	CK_RV rv = reply->fault ? CKR_FUNCTION_FAILED : (CK_RV)reply->rv;
 	CHECK_EQUAL(reply->body_case != CRATON__REPLY__BODY__NOT_SET, rv == CKR_OK);
