@@ -40,7 +40,6 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 	call->is_search = request_is_search(&request->message);
 	call->is_barrier = request_is_barrier(&request->message);
 	call->is_look = request->is_look;
-	call->unknown_rv = request->unknown_rv;
 	call->bound = multipart ? multipart->member : NULL;
 	call->is_repeatable = multipart && multipart->is_repeatable;
 
@@ -52,7 +51,7 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 		call->unlike = request->continuation->unlike;
 	}
 	call->creation = leader_route_classify(&request->message);
-	call->demand = demand_of(request);
+	call->subject = inability_hash_request(request);
 	if (request->hint)
 		holder_route_begin(call, request);
 
@@ -148,7 +147,7 @@ static void drop_redirect(struct call *call)
 	call->err = ERR_CLOSED;
 }
 
-struct call_step call_finish(struct call *call, int64_t now_ms)
+struct call_step call_finish(struct call *call)
 {
 	if (call->hint)
 		drop_redirect(call);
@@ -167,10 +166,6 @@ struct call_step call_finish(struct call *call, int64_t now_ms)
 
 	if (call->group->is_stopping)
 		call->err = ERR_CLOSED;
-	else if (call->outdated && !call->is_done && !call->reply &&
-	         call->group->lost_count < call->group->count)
-		call->rv = call_is_all_outdated(call, now_ms) ? call->demand.refusal
-		                                              : CKR_DEVICE_ERROR;
 
 	Craton__Reply *reply = call->reply;
 	if (reply && reply->fault == CRATON__FAULT__FAULT_UNABLE) {

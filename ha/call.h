@@ -14,7 +14,7 @@
  *
  * A set of members is a uint32_t bit mask of their `bit` fields. */
 #pragma once
-#include "ha/demand.h"
+#include "ha/inability.h"
 #include "ha/group_private.h"
 #include "ha/holder_route.h"
 #include "ha/member.h"
@@ -162,9 +162,6 @@ struct call {
 	 * recovery. It is a copy of request.is_look. */
 	bool is_look;
 
-	/* A copy of request.unknown_rv. */
-	uint32_t unknown_rv;
-
 	/* The member that holds the request's open multi-part operation. No other member can serve
 	 * the request. It is NULL if any member can. */
 	struct member *bound;
@@ -199,19 +196,8 @@ struct call {
 	 * It is 0 if the request uses no such key. */
 	uint32_t unlisted;
 
-	/* The request's need for a member that supports PKCS#11 3.2. */
-	struct demand demand;
-
-	/* The members that must not get the request at present, because their release is too old
-	 * for PKCS#11 3.2. */
-	uint32_t outdated;
-
-	/* The members in `outdated` to which the call does not even connect. The call may connect
-	 * to the other outdated members, to check whether they have been upgraded. */
-	uint32_t barred;
-
-	/* The members for which this call has begun an attempt, in any round. */
-	uint32_t checked;
+	/* The hash that identifies similar post-quantum requests (ha/inability.h), or 0. */
+	uint64_t subject;
 
 	/* The time at which the next attempt may begin. */
 	int64_t next_at_ms;
@@ -276,10 +262,6 @@ struct call {
 	 * and no reply arrived. */
 	bool is_ambiguous;
 
-	/* The code for the application if the call ends without a reply because the reachable
-	 * members are too old for the request. In all other cases it is CKR_OK. */
-	CK_RV rv;
-
 	/* The error of the last failed attempt. group_call returns it if there is no reply. */
 	enum err err;
 
@@ -312,7 +294,7 @@ struct call_step {
 		 * caller ends it with call_abandon. */
 		CALL_ABANDON,
 
-		/* The call is over. Its result is in call->reply, call->rv or call->err. */
+		/* The call is over. Its result is in call->reply or call->err. */
 		CALL_END,
 	} action;
 

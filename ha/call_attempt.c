@@ -80,10 +80,6 @@ struct attempt *call_take(struct call *call, const struct call_step *step, int64
 			                          call->creation, now_us);
 	}
 
-	call->checked |= member->bit;
-	if (call->outdated & member->bit)
-		/* Only this call checks whether the member has been upgraded. */
-		member->release_check_at_ms = now_us / 1000 + RELEASE_CHECK_MS;
 	if (member->rest_ms)
 		/* Only this call tests whether the member can serve again. */
 		member->rests_until_ms = now_us / 1000 + member->rest_ms;

@@ -69,72 +69,6 @@ static void extend_deadline_for_outage(struct call *call)
 		add_outage_time(call);
 }
 
-/* ---- outdated members (ha/demand.h) */
-
-static bool is_at_work(const struct call *call, const struct member *member, int64_t now_ms)
-{
-	for (size_t i = 0; i < call->count; i++)
-		if (call->attempts[i].member == member &&
-		    now_ms < call->attempts[i].heard_ms + silence_ms(call, &call->attempts[i]))
-			return true;
-	return false;
-}
-
-/* Whether the call waits for this member instead of turning to an outdated one. */
-static bool is_worth_waiting(const struct call *call, const struct member *member, int64_t now_ms)
-{
-	/* An outdated member is checked now and then, because it may have been upgraded. */
-	if (member->release == MEMBER_OUTDATED)
-		return !member->is_lost && !member->is_suspect && !(call->checked & member->bit) &&
-		       now_ms >= member->release_check_at_ms;
-
-	if (call->demand.level == DEMAND_REQUIRED)
-		return member->release == MEMBER_CURRENT || !member->is_lost;
-
-	return !member->is_lost && !member->is_suspect &&
-	       (!(call->tried & member->bit) || is_at_work(call, member, now_ms));
-}
-
-static bool has_current_member(const struct call *call, int64_t now_ms)
-{
-	for (size_t i = 0; i < call->group->count; i++)
-		if (is_worth_waiting(call, call->group->members[i], now_ms))
-			return true;
-	return false;
-}
-
-/* Updates call->outdated and call->barred from the members' releases. */
-static void bar_outdated(struct call *call, int64_t now_ms)
-{
-	const struct group *group = call->group;
-	call->outdated = call->barred = 0;
-
-	if (call->demand.level == DEMAND_NONE)
-		return;
-	if (call->demand.refusal == CKR_OK && !has_current_member(call, now_ms))
-		return;
-
-	for (size_t i = 0; i < group->count; i++) {
-		const struct member *member = group->members[i];
-		if (member->release != MEMBER_OUTDATED)
-			continue;
-
-		call->outdated |= member->bit;
-		if (now_ms < member->release_check_at_ms)
-			call->barred |= member->bit;
-	}
-}
-
-bool call_is_all_outdated(const struct call *call, int64_t now_ms)
-{
-	const struct group *group = call->group;
-	for (size_t i = 0; i < group->count; i++)
-		if (!group->members[i]->is_lost && !(call->barred & group->members[i]->bit))
-			return false;
-
-	return group->lost_count < group->count && !has_current_member(call, now_ms);
-}
-
 /* ---- the next member */
 
 /* Returns a lost or suspect member whose probe is due, or NULL. If the group has no recovery
@@ -146,7 +80,7 @@ static struct member *pick_probe(const struct call *call, uint32_t excluded, int
 		struct member *member = group->members[i];
 		bool is_due = (member->is_lost || member->is_suspect) && !member->is_probed &&
 		              member->probe_at_ms <= now_ms;
-		if (is_due && !((call->tried | call->barred | excluded) & member->bit))
+		if (is_due && !((call->tried | excluded) & member->bit))
 			return member;
 	}
 	return NULL;
@@ -189,8 +123,8 @@ static struct member *pick_able(const struct call *call, const struct picking *p
                                 bool is_hedge)
 {
 	const struct group *group = call->group;
-	uint32_t unable = demand_find_unable(group->members, group->count, &call->demand,
-	                                     picking->now_us / 1000);
+	uint32_t unable = inability_find_members(group->members, group->count, call->subject,
+	                                         picking->now_us / 1000);
 	struct picking able = *picking;
 	able.tried |= call->unlike | unable;
 
@@ -242,7 +176,7 @@ static struct member *pick_member(const struct call *call, const struct alive *a
 	bool has_stalled = is_hedge && call->hedges_stalls && now_us / 1000 >= alive->stalled_at_ms;
 	struct picking picking = {
 		.index_min = call->index_min,
-		.tried = call->tried | call->barred | members_at_it(call),
+		.tried = call->tried | members_at_it(call),
 		.rank_end = has_stalled ? RANK_ANY : alive->rank_end,
 		.turn = group->turn,
 		.now_us = now_us,
@@ -274,7 +208,7 @@ static uint32_t share_ms(const struct call *call, const struct member *member, i
 {
 	const struct group *group = call->group;
 	struct picking others = {
-		.tried = call->tried | call->outdated | call->unlisted | member->bit,
+		.tried = call->tried | call->unlisted | member->bit,
 		.rank_end = RANK_ANY,
 		.now_us = now_us,
 	};
@@ -296,9 +230,8 @@ static uint32_t share_ms(const struct call *call, const struct member *member, i
 static struct call_step send_step(const struct call *call, struct member *member,
                                   const struct alive *alive, int64_t now_us)
 {
-	bool needs_hello = call->has_forgotten || call->outdated & member->bit;
 	enum connection_reuse reuse = REUSE_ANY;
-	if (needs_hello)
+	if (call->has_forgotten)
 		reuse = REUSE_NONE;
 	else if (call->has_sent || call->kind == REQUEST_ONCE)
 		reuse = REUSE_FRESH;
@@ -393,13 +326,9 @@ static struct call_step wait_for_member(struct call *call, const struct alive *a
 bool call_is_beyond_all(const struct call *call)
 {
 	const struct group *group = call->group;
-	for (size_t i = 0; i < group->count; i++) {
-		const struct member *member = group->members[i];
-		uint32_t too_old = member->is_lost ? call->outdated : call->barred;
-		bool is_excluded = call->demand.level == DEMAND_REQUIRED && too_old & member->bit;
-		if (!is_excluded && !(call->unable & member->bit))
+	for (size_t i = 0; i < group->count; i++)
+		if (!(call->unable & group->members[i]->bit))
 			return false;
-	}
 	return true;
 }
 
@@ -407,13 +336,6 @@ static bool is_over(const struct call *call, const struct alive *alive, int64_t 
 {
 	if (call->is_done || call->group->is_stopping || now_ms >= call->end_ms)
 		return true;
-
-	if (call->outdated && !call->count) {
-		if (call->unable && call_is_beyond_all(call))
-			return true;
-		if (call_is_all_outdated(call, now_ms))
-			return true;
-	}
 
 	/* A request of a multi-part operation gets only one attempt. */
 	if (call->bound && call->has_sent) {
@@ -449,12 +371,12 @@ static struct call_step trial_step(struct call *call, int64_t now_ms)
 
 /* Ends a call whose resident key has no holder left. A fault that another member has reported is
  * not the reason, and is dropped. */
-static struct call_step finish_without_holder(struct call *call, int64_t now_ms)
+static struct call_step finish_without_holder(struct call *call)
 {
 	reply_free(call->reply);
 	call->reply = NULL;
 	call->err = ERR_CLOSED;
-	return call_finish(call, now_ms);
+	return call_finish(call);
 }
 
 struct call_step call_next(struct call *call, int64_t now_us)
@@ -462,11 +384,10 @@ struct call_step call_next(struct call *call, int64_t now_us)
 	int64_t now_ms = now_us / 1000;
 	renew_deadline_for_silent(call, now_ms);
 	extend_deadline_for_outage(call);
-	bar_outdated(call, now_ms);
 
 	struct alive alive = find_alive(call, now_ms);
 	if (is_over(call, &alive, now_ms))
-		return call_finish(call, now_ms);
+		return call_finish(call);
 	if (is_on_trial(call))
 		return trial_step(call, now_ms);
 	if (now_ms < call->next_at_ms || now_ms >= call->deadline_ms)
@@ -484,12 +405,12 @@ struct call_step call_next(struct call *call, int64_t now_us)
 		if (call->hint && holder_route_has_pending(call))
 			return wait_for_member(call, &alive, now_ms);
 		if (call->stale || call->refusal)
-			return call_finish(call, now_ms);
+			return call_finish(call);
 
 		if (call->hint && holder_route_is_beyond_holders(call))
-			return call_finish(call, now_ms);
+			return call_finish(call);
 		if (call->hint && holder_route_is_wait_over(call, now_ms))
-			return finish_without_holder(call, now_ms);
+			return finish_without_holder(call);
 	}
 	return wait_for_member(call, &alive, now_ms);
 }
@@ -547,12 +468,11 @@ bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms)
 	const struct group *group = call->group;
 	struct member *member = attempt->member;
 	unsigned rank = member_rank(member, call->index_min, now_ms);
-	bar_outdated(call, now_ms);
 
 	/* If the member's duty is worse than was known, look for a member with a better duty. */
 	struct picking picking = {
 		.index_min = call->index_min,
-		.tried = call->tried | call->outdated | call->unlisted,
+		.tried = call->tried | call->unlisted,
 		.rank_end = rank / RANKS_PER_DUTY * RANKS_PER_DUTY,
 		.now_us = now_ms * 1000,
 	};
@@ -561,7 +481,7 @@ bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms)
 	if (!is_wanted)
 		is_wanted = !members_pick(group->members, group->count, &picking);
 
-	if (is_wanted && !(call->outdated & member->bit) && !has_proved_far(call, attempt, now_ms))
+	if (is_wanted && !has_proved_far(call, attempt, now_ms))
 		return true;
 
 	end_attempt(call, attempt);

@@ -49,7 +49,7 @@ static struct member_change learn_from_reply(struct call *call, const struct att
 		members_refute_index(group, call->index_min);
 	if (call->creation)
 		leader_route_learn(member, call->creation, reply, now_us / 1000);
-	demand_learn(member, &call->demand, reply, now_us / 1000);
+	inability_learn(member, call->subject, reply, now_us / 1000);
 
 	if (rest_ms)
 		rest_member(group, member, reply->fault, rest_ms, now_us / 1000);
@@ -144,8 +144,8 @@ static struct member_change keep_refusal(struct call *call, const struct attempt
 static struct member_change keep_redirect(struct call *call, const struct attempt *ended,
                                           Craton__Reply *reply, int64_t now_us)
 {
-	/* The node has chosen the fault for older libraries. This one keeps the member in use for
-	 * other keys. */
+	/* The node's fault is meant for a call without a hint. The member stays in use for other
+	 * keys. */
 	reply->fault = CRATON__FAULT__FAULT_UNABLE;
 	struct member_change change = learn_from_reply(call, ended, reply, false, now_us);
 
@@ -169,12 +169,6 @@ struct member_change call_replied(struct call *call, struct attempt *attempt, Cr
 
 	if (call->hint && holder_route_is_redirect(call, reply))
 		return keep_redirect(call, &ended, reply, now_us);
-
-	if (reply->is_unknown_request && call->unknown_rv) {
-		reply->fault = CRATON__FAULT__FAULT_NONE;
-		reply->rv = call->unknown_rv;
-		return keep_refusal(call, &ended, reply, now_us);
-	}
 
 	if (call->is_barrier &&
 	    (reply->may_be_stale || reply->fault == CRATON__FAULT__FAULT_BEHIND))

@@ -127,10 +127,6 @@ void call_renew_deadline(struct call *call, const struct attempt *attempt, int64
 /* Returns true if no member of the group is left that might be able to perform the request. */
 bool call_is_beyond_all(const struct call *call);
 
-/* Returns true if at least one member is reachable, all reachable members are outdated, and no lost
- * member is known to be current. */
-bool call_is_all_outdated(const struct call *call, int64_t now_ms);
-
 /* ---- Refusals and the result */
 
 static inline bool lacks_room(const struct call *call, const Craton__Reply *reply)
@@ -153,8 +149,8 @@ static inline bool is_refusal_in_doubt(const struct call *call)
  * refused the mutation before would now find its record. */
 void call_forget_refusals(struct call *call);
 
-/* Settles the call's result in call->reply, call->rv or call->err. Returns the CALL_END step. */
-struct call_step call_finish(struct call *call, int64_t now_ms);
+/* Settles the call's result in call->reply or call->err. Returns the CALL_END step. */
+struct call_step call_finish(struct call *call);
 
 /* Gives the call another [timeouts] command from now on, but no time beyond call->end_ms. */
 void call_restart_deadline(struct call *call, int64_t now_ms);

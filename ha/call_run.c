@@ -525,16 +525,16 @@ static void fill_message(const struct group *group, struct request *request)
 	}
 
 	request->message.slot = group->settings.slot;
-	request->message.knows_may_differ = true;
+	request->message.knows_may_differ = true; /* only for nodes of 0.6.0 */
 	request->message.knows_deferred_check = is_mutation;
 }
 
-static Craton__Reply *make_reply(CK_RV rv)
+static Craton__Reply *make_device_error(void)
 {
 	Craton__Reply *reply = malloc(sizeof *reply);
 	if (reply) {
 		craton__reply__init(reply);
-		reply->rv = rv;
+		reply->rv = CKR_DEVICE_ERROR;
 	}
 	return reply;
 }
@@ -543,15 +543,14 @@ static enum err take_result(struct call *call, Craton__Reply **out)
 {
 	/* An ambiguous request may have been performed, and must not be performed twice. The
 	 * application sees that as a failure of the token. */
-	CK_RV rv = call->is_ambiguous ? CKR_DEVICE_ERROR : call->rv;
-	if (rv != CKR_OK) {
+	if (call->is_ambiguous) {
 		reply_free(call->reply);
-		call->reply = make_reply(rv);
+		call->reply = make_device_error();
 	}
 
 	*out = call->reply;
 	if (!*out)
-		return rv != CKR_OK ? ERR_NO_MEMORY : call->err;
+		return call->is_ambiguous ? ERR_NO_MEMORY : call->err;
 	return ERR_OK;
 }
 

@@ -1,5 +1,4 @@
 #include "ha/group_private.h"
-#include "ha/demand.h"
 #include "common/base/log/report.h"
 #include <stdio.h>
 #include <string.h>
@@ -400,8 +399,6 @@ enum err member_welcome(struct group *group, struct member *member,
 	if (member->is_foreign || member->is_left_behind)
 		return ERR_REFUSED;
 
-	member->release = hello->knows_pkcs11_3_2 ? MEMBER_CURRENT : MEMBER_OUTDATED;
-	member->release_check_at_ms = now_ms + RELEASE_CHECK_MS;
 	member_told(group, member, welcome->reply, now_ms);
 	distance_note_round_trip(&member->distance, welcome->round_trip_us);
 	return ERR_OK;

@@ -169,18 +169,13 @@ struct member_ops {
 	void (*destroy)(struct member *member);
 };
 
-/* The age of a node's software release, according to its last reply to Hello. An outdated node
- * (0.2.0 or earlier) does not support PKCS#11 3.2, and a current node does. The release is unknown
- * until the node has answered Hello. */
-enum member_release { MEMBER_UNKNOWN, MEMBER_OUTDATED, MEMBER_CURRENT };
-
 /* The size of each member's list of the kinds of request that its token recently could not
  * perform. */
 #define INABILITIES_MAX 16
 
 /* A record that a member's token could not perform one kind of post-quantum request. */
 struct inability {
-	/* The hash that identifies the kind of request (demand.subject in ha/demand.h). */
+	/* The hash that identifies the kind of request (ha/inability.h). */
 	uint64_t subject;
 
 	/* The time until which the member is tried last for such requests. */
@@ -275,13 +270,6 @@ struct member {
 	 * objects (`quick_creation`), because it is the Raft leader and has served such a request
 	 * quickly. */
 	int64_t quick_until_ms;
-
-	/* Tells whether the node's software is new enough for PKCS#11 3.2 (ha/demand.h). */
-	enum member_release release;
-
-	/* The time from which a call may connect again to a member whose software was too old for
-	 * PKCS#11 3.2, to check whether it has been upgraded. */
-	int64_t release_check_at_ms;
 
 	/* The kinds of post-quantum request that the member's token recently could not perform. */
 	struct inability inabilities[INABILITIES_MAX];

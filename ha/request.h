@@ -110,10 +110,6 @@ struct request {
 	 * does not wait for a member to come back, even if the settings make other calls wait. */
 	bool is_look;
 
-	/* If it is not 0, a member whose release lacks this request counts as refusing it with this
-	 * code, so that the call tries the other members. */
-	uint32_t unknown_rv;
-
 	/* The name of the last member that replied with a fault or an error code. group_call sets
 	 * it. */
 	char failed_at[IDENTITY_NAME_MAX + 1];

@@ -242,30 +242,9 @@ CK_RV C_UnwrapKey(CK_SESSION_HANDLE handle, CK_MECHANISM_PTR mechanism,
 
 /* ---- encapsulating and decapsulating */
 
-/* The brief from a node of 0.2.0 or earlier lacks CKA_PARAMETER_SET. */
-static CK_RV request_parameter_set(struct session *session, struct object *key,
-                                   const struct parameter_set **set)
-{
-	Craton__Reply *reply;
-	const ProtobufCBinaryData *value;
-	CK_RV rv = session_read_value(session, key, CKA_PARAMETER_SET, &reply, &value);
-
-	*set = NULL;
-	if (value && value->len == CANONICAL_ULONG_SIZE)
-		*set = parameter_set_find(CKK_ML_KEM, canonical_get(value->data));
-
-	reply_free(reply);
-	return rv;
-}
-
-static CK_RV find_ciphertext_size(struct session *session, struct object *public_key, size_t *size)
+static CK_RV find_ciphertext_size(const struct object *public_key, size_t *size)
 {
 	const struct parameter_set *set = parameter_set_of(&public_key->attributes);
-	if (!set) {
-		CK_RV rv = request_parameter_set(session, public_key, &set);
-		if (rv != CKR_OK)
-			return rv;
-	}
 
 	*size = set ? set->ciphertext_size : 0;
 	return set ? CKR_OK : CKR_PARAMETER_SET_NOT_SUPPORTED;
@@ -309,7 +288,7 @@ static CK_RV encapsulate_key(struct session *session, const struct new_key_reque
 	                               (CK_MECHANISM_TYPE)new_key->mechanism.wire->type,
 	                               new_key->source);
 	if (rv == CKR_OK)
-		rv = find_ciphertext_size(session, new_key->source, &needed);
+		rv = find_ciphertext_size(new_key->source, &needed);
 	if (rv != CKR_OK)
 		return rv;
 

@@ -126,17 +126,10 @@ CK_RV C_Logout(CK_SESSION_HANDLE handle)
 
 /* ---- PINs */
 
-/* Nodes whose version gate is closed end all logins when a PIN changes. Their reply has a new ticket: the application stays
- * logged in, and calls of other threads continue with the new ticket. */
 static CK_RV send_pin_change(struct session *session, struct request *request)
 {
-	struct login *login = &session->library->login;
 	Craton__Reply *reply;
-	login_change_begin(login);
 	CK_RV rv = request_send(session->library, request, ANY_BODY, &reply);
-	if (rv == CKR_OK && reply->body_case == CRATON__REPLY__BODY_LOGIN)
-		login_renew(login, &reply->login->ticket, reply->index);
-	login_change_end(login);
 	reply_free(reply);
 	return rv;
 }

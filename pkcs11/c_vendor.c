@@ -197,7 +197,6 @@ static CK_RV send_key_export(struct session *session, const struct object *key,
 	request.message.key_export = &body;
 	request.is_look = true;
 	request.most_ms = EXPORT_TIMEOUT_MS;
-	request.unknown_rv = CKR_CRATON_NOT_RECORDED;
 
 	Craton__Reply *reply;
 	CK_RV rv = request_send(session->library, &request, CRATON__REPLY__BODY_DONE, &reply);
@@ -252,7 +251,6 @@ static CK_RV visit_destroyed(struct session *session, bool reads_trail, name_vis
 		struct request request = REQUEST_INIT;
 		request.message.body_case = CRATON__REQUEST__BODY_DESTROYED_NAMES;
 		request.message.destroyed_names = &body;
-		request.unknown_rv = CKR_FUNCTION_NOT_SUPPORTED;
 
 		Craton__Reply *reply;
 		CK_RV rv = request_send(session->library, &request,

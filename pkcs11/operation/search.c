@@ -1,8 +1,8 @@
 #include "pkcs11/operation/search.h"
 #include "common/base/array.h"
+#include "pkcs11/session/failure.h"
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/objects.h"
-#include "common/cryptoki/attribute/attribute_form.h"
 #include "common/cryptoki/attribute/attribute_match.h"
 #include "common/cryptoki/key/key_types.h"
 #include "common/cryptoki/attribute/limited_flags.h"
@@ -54,6 +54,8 @@ static CK_RV take_page(struct session *session, struct search *search, const Cra
                        const struct objects_watch *watch, bool is_logged_out)
 {
 	const Craton__FindReply *page = reply->find;
+	if (page->more && !page->place)
+		return failure_reject_reply("a page of a search lacks the place of the next one");
 	if (!ARRAY_RESERVE(search->handles, search->count + page->n_list + 1))
 		return CKR_HOST_MEMORY;
 	for (size_t i = 0; i < page->n_list; i++) {
@@ -66,11 +68,9 @@ static CK_RV take_page(struct session *session, struct search *search, const Cra
 		if (page->list[i]->holders)
 			note_holders(session->library, handle, page->list[i]->holders);
 	}
-	const Craton__ObjectBrief *last = page->n_list ? page->list[page->n_list - 1] : NULL;
 	search->total += page->n_list;
 	search->place = page->place;
-	search->has_more = page->more && last &&
-	                   id_from_bytes(&search->after, last->id.data, last->id.len);
+	search->has_more = page->more && page->n_list;
 	return CKR_OK;
 }
 
@@ -82,10 +82,8 @@ static CK_RV request_page(struct session *session, struct search *search)
 	body.attributes = search->wanted.items;
 	body.n_attributes = search->wanted.count;
 	body.count_max = page_size(search);
-	body.by_place = true;
+	body.by_place = true; /* only for nodes of 0.6.0 */
 	body.place = search->place;
-	if (!search->place && !id_is_zero(&search->after))
-		body.after = (ProtobufCBinaryData){ ID_SIZE, search->after.bytes };
 	request.message.body_case = CRATON__REQUEST__BODY_FIND;
 	request.message.find = &body;
 	unsigned logins_over = login_ends(&session->library->login);
@@ -99,17 +97,6 @@ static CK_RV request_page(struct session *session, struct search *search)
 	objects_watch_end(session->library->objects, watch);
 	reply_free(reply);
 	return rv;
-}
-
-/* Older nodes compare bytes: 0.1.0 stored numbers and points as they were given, 0.2.0 in canonical
- * form. */
-static CK_RV request_first_page(struct session *session, struct search *search)
-{
-	CK_RV rv = request_page(session, search);
-	if (rv != CKR_OK || search->total || search->has_more ||
-	    !attributes_set_forms_sought(&search->wanted))
-		return rv;
-	return request_page(session, search);
 }
 
 static CK_RV find_session_objects(struct session *session, struct search *search);
@@ -127,7 +114,7 @@ static CK_RV search_begin(struct session *session, struct attribute_list *wanted
 	search->wanted = *wanted;
 	CK_RV rv = find_session_objects(session, search);
 	if (rv == CKR_OK && attribute_list_bool(&search->wanted, CKA_TOKEN, true))
-		rv = request_first_page(session, search);
+		rv = request_page(session, search);
 	if (rv == CKR_OK)
 		*out = search;
 	else

@@ -22,12 +22,8 @@ struct search {
 	/* True if the cluster has more matching token objects than the pages so far contained. */
 	bool has_more;
 
-	/* The position, in the order of creation, after which the next page begins. It is 0 if the
-	 * member gave no position, and the next page then begins after the id in `after`. */
+	/* The position, in the order of creation, after which the next page begins. */
 	uint64_t place;
-
-	/* The id of the last object of the previous page. */
-	struct id after;
 
 	/* The search template. */
 	struct attribute_list wanted;

@@ -5,7 +5,6 @@
 void login_init(struct login *login)
 {
 	pthread_mutex_init(&login->lock, NULL);
-	pthread_cond_init(&login->changed, NULL);
 	login->role = CRATON__ROLE__ROLE_NONE;
 	login->ticket = NULL;
 }
@@ -13,7 +12,6 @@ void login_init(struct login *login)
 void login_finish(struct login *login)
 {
 	secret_destroy(login->ticket);
-	pthread_cond_destroy(&login->changed);
 	pthread_mutex_destroy(&login->lock);
 }
 
@@ -80,37 +78,6 @@ CK_RV login_begin(struct login *login, Craton__Role role, const ProtobufCBinaryD
 	return rv;
 }
 
-static unsigned get_number_locked(const struct login *login)
-{
-	return login->role != CRATON__ROLE__ROLE_NONE ? login->ends + 1 : 0;
-}
-
-void login_change_begin(struct login *login)
-{
-	pthread_mutex_lock(&login->lock);
-	while (login->is_changing)
-		pthread_cond_wait(&login->changed, &login->lock);
-	login->is_changing = true;
-	login->changing = get_number_locked(login);
-	pthread_mutex_unlock(&login->lock);
-}
-
-void login_change_end(struct login *login)
-{
-	pthread_mutex_lock(&login->lock);
-	login->is_changing = false;
-	pthread_cond_broadcast(&login->changed);
-	pthread_mutex_unlock(&login->lock);
-}
-
-void login_renew(struct login *login, const ProtobufCBinaryData *ticket, uint64_t index)
-{
-	pthread_mutex_lock(&login->lock);
-	if (login->changing && login->changing == get_number_locked(login) && is_valid_ticket(ticket))
-		store_ticket_locked(login, ticket, index);
-	pthread_mutex_unlock(&login->lock);
-}
-
 static bool end_login_locked(struct login *login)
 {
 	bool was_logged_in = login->role != CRATON__ROLE__ROLE_NONE;
@@ -145,8 +112,6 @@ bool login_end_of(struct login *login, const struct ticket_copy *dead)
 bool login_has_another(struct login *login, const struct ticket_copy *dead)
 {
 	pthread_mutex_lock(&login->lock);
-	while (login->is_changing)
-		pthread_cond_wait(&login->changed, &login->lock);
 	bool has_another = login->ticket && !has_ticket_locked(login, dead);
 	pthread_mutex_unlock(&login->lock);
 	return has_another;

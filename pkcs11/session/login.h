@@ -3,8 +3,7 @@
  *
  * The library does not keep the PIN. A member (a node of the cluster) checks the PIN and returns a
  * ticket, which proves the login to every member. The library sends the ticket with each later
- * request. A PIN change can make the ticket invalid. If this application changes the PIN, the reply
- * then contains a new ticket, so that the application stays logged in.
+ * request.
  *
  * All functions except login_init and login_finish are thread-safe. */
 #pragma once
@@ -37,17 +36,6 @@ struct login {
 	/* The number of logins that have ended so far. Comparing two readings shows whether there
 	 * was a logout between them. */
 	unsigned ends;
-
-	/* True while a call of this application is changing a PIN. The current ticket may become
-	 * invalid during that time, and the call's reply then brings a new ticket. */
-	bool is_changing;
-
-	/* The number (`ends` + 1) of the login that was active when the PIN change began, or 0 if
-	 * the application was not logged in. Only that login may receive the new ticket. */
-	unsigned changing;
-
-	/* The condition that is broadcast when a PIN change ends. */
-	pthread_cond_t changed;
 };
 
 /* A copy of the login's ticket, for use in one request. The caller wipes `data` afterwards. */
@@ -83,21 +71,8 @@ void login_copy(struct login *login, struct ticket_copy *copy);
 CK_RV login_begin(struct login *login, Craton__Role role, const ProtobufCBinaryData *ticket,
                   uint64_t index);
 
-/* Marks the start of a PIN change by this application. If another thread is changing a PIN, the
- * function first waits for it. The caller must call login_change_end afterwards. */
-void login_change_begin(struct login *login);
-
-/* Marks the end of the PIN change, and wakes the threads that wait for it. */
-void login_change_end(struct login *login);
-
-/* Replaces the login's ticket by the new `ticket` from the reply to a PIN change. It is called
- * between login_change_begin and login_change_end. It does nothing if the login that was active at
- * login_change_begin has ended. */
-void login_renew(struct login *login, const ProtobufCBinaryData *ticket, uint64_t index);
-
 /* Returns true if the login has a ticket that differs from `dead`, the ticket that a member has
- * just rejected. The request can then be retried with the current ticket. The function first waits
- * for any PIN change in progress, because that may bring a new ticket. */
+ * just rejected. Another thread has then logged in again, and the request can be retried. */
 bool login_has_another(struct login *login, const struct ticket_copy *dead);
 
 /* Returns the number of logins that have ended so far. A caller compares two results to learn

@@ -137,25 +137,13 @@ void mechanism_free(Craton__Mechanism *mechanism)
 
 /* ---- sending */
 
-/* With older nodes, a PIN change by this application makes its ticket invalid, and the login gets a
- * new ticket. If the PIN change itself is rejected because of its ticket, there is no new ticket to
- * wait for. */
-static bool ticket_is_renewed(struct library *library, const struct request *request,
-                              const struct ticket_copy *dead)
-{
-	Craton__Request__BodyCase body = request->message.body_case;
-	bool changes_pin = body == CRATON__REQUEST__BODY_SET_PIN ||
-	                   body == CRATON__REQUEST__BODY_INIT_PIN;
-	return !changes_pin && login_has_another(&library->login, dead);
-}
-
 /* Handles a rejected ticket. True if the request must be sent again with the login's new ticket. A
  * member ends a multi-part operation together with the old ticket, so the operation then counts as
  * lost and its request is not sent again. If there is no new ticket, the login ends. */
 static bool retry_with_ticket(struct library *library, struct request *request,
                               const struct ticket_copy *dead, bool has_member)
 {
-	bool is_renewed = ticket_is_renewed(library, request, dead);
+	bool is_renewed = login_has_another(&library->login, dead);
 	if (!is_renewed)
 		library_logout_of(library, dead);
 	else if (has_member)

@@ -50,7 +50,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			               key.items[i]->value.len) == 0));
 		attribute_list_finish(&again);
 	}
-	attributes_set_forms_sought(&key);
 	attribute_list_finish(&key);
 	attribute_list_finish(&given);
 	return 0;

@@ -32,7 +32,7 @@ struct fake_node {
 	bool stopping;
 	atomic_uint requests;
 	_Atomic uint64_t era, era_heard;
-	atomic_bool is_outdated, is_foreign;
+	atomic_bool is_foreign;
 	struct fake_health health;
 };
 
@@ -101,7 +101,6 @@ static void greet(struct fake_node *node, Craton__Reply *reply, Craton__HelloRep
 		hello->cluster.data = foreign_cluster;
 	hello->era = atomic_load(&node->era);
 	reply->index = hello->era;
-	hello->knows_pkcs11_3_2 = !atomic_load(&node->is_outdated);
 	reply->body_case = CRATON__REPLY__BODY_HELLO;
 	reply->hello = hello;
 }
@@ -258,9 +257,4 @@ void fake_node_set_health(struct fake_node *node, struct fake_health health)
 void fake_node_set_foreign(struct fake_node *node)
 {
 	atomic_store(&node->is_foreign, true);
-}
-
-void fake_node_set_outdated(struct fake_node *node)
-{
-	atomic_store(&node->is_outdated, true);
 }

@@ -43,7 +43,5 @@ struct fake_health {
 	bool is_first_release; /* 0.1.0 tells only its index */
 };
 void fake_node_set_health(struct fake_node *node, struct fake_health health);
-/* It greets new connections like a node of 0.2.0, which does not know PKCS#11 3.2. */
-void fake_node_set_outdated(struct fake_node *node);
 /* It greets new connections as a node of the cluster "foreign" instead of "fake". */
 void fake_node_set_foreign(struct fake_node *node);

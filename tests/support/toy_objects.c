@@ -201,13 +201,10 @@ void toy_answer_find(struct toy *toy, struct fake_call *call, const Craton__Requ
 {
 	Craton__Find *asked = request->find;
 	Craton__FindReply *body = reply->find = fake_alloc(call, sizeof *body);
-	size_t i = 0;
 	atomic_fetch_add(&toy->finds, 1);
 	craton__find_reply__init(body);
 	body->list = fake_alloc(call, (toy->count + 1) * sizeof *body->list);
-	while (asked->after.len && i < toy->count && memcmp(toy->objects[i++]->id.data, asked->after.data, ID_SIZE) != 0)
-		;
-	for (; i < toy->count; i++) {
+	for (size_t i = asked->place; i < toy->count; i++) {
 		struct attribute_list view = toy_view(toy->objects[i]);
 		if (!has_all(toy->objects[i], asked) || (attribute_list_bool(&view, CKA_PRIVATE, false) && !toy_is_user(toy, request)))
 			continue;
@@ -216,6 +213,7 @@ void toy_answer_find(struct toy *toy, struct fake_call *call, const Craton__Requ
 			break;
 		}
 		body->list[body->n_list++] = toy_brief(call, toy->objects[i]);
+		body->place = i + 1;
 	}
 	reply->body_case = CRATON__REPLY__BODY_FIND;
 }

@@ -89,7 +89,8 @@ static void answer_set_pin(struct toy *toy, struct fake_call *call, const Craton
 	}
 	memset(toy->pin, 0, sizeof toy->pin);
 	memcpy(toy->pin, asked->new_pin.data, asked->new_pin.len);
-	toy->generation++;
+	toy->pin_changes++;
+	toy->changed_role = asked->role;
 	answer_ticket(toy, call, asked->role, reply);
 }
 
@@ -187,7 +188,7 @@ static void cut_if_its_turn(struct toy *toy, struct fake_call *call, const Crato
 	fake_connection_cut(call);
 }
 
-/* ---- a deed is done once, also where it has made its own ticket void */
+/* ---- a deed is done once */
 
 static void *lend(void *call, size_t size)
 {

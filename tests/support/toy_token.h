@@ -42,6 +42,8 @@ struct toy {
 	bool forgets;                   /* every session key, at once */
 	char pin[64];
 	uint8_t generation;             /* of tickets */
+	uint8_t pin_changes;
+	Craton__Role changed_role;      /* whose PIN was changed last */
 };
 void toy_init(struct toy *toy);
 void toy_finish(struct toy *toy);

@@ -97,37 +97,3 @@ CK_RV attributes_set_forms(const struct attribute_list *key, struct attribute_li
 			rv = set_form(key, (CK_ATTRIBUTE_TYPE)values->items[i]->type, values);
 	return rv;
 }
-
-/* ---- searches */
-
-static CK_RV sought_form(const struct attribute_list *wanted, CK_ATTRIBUTE_TYPE type,
-                         struct bytes value, struct buf *out)
-{
-	struct bytes named = type == CKA_EC_PARAMS ? curve_named(value) : (struct bytes){ NULL, 0 };
-	if (type == CKA_EC_POINT)
-		return curve_any_point_der(value, out);
-	if (attribute_is_number(wanted, type))
-		return number_form(value, out);
-	buf_add(out, named.data, named.size);
-	return named.size ? CKR_OK : CKR_ATTRIBUTE_TYPE_INVALID;
-}
-
-bool attributes_set_forms_sought(struct attribute_list *wanted)
-{
-	bool changed = false;
-	for (size_t i = 0; i < wanted->count; i++) {
-		const Craton__Attribute *said = wanted->items[i];
-		CK_ATTRIBUTE_TYPE type = (CK_ATTRIBUTE_TYPE)said->type;
-		struct buf form;
-		buf_init(&form, ATTRIBUTE_SIZE_MAX);
-		bool differs = said->value.len &&
-		               sought_form(wanted, type, attribute_bytes(said), &form) == CKR_OK &&
-		               !form.failed &&
-		               !bytes_equal((struct bytes){ form.data, form.size },
-		                            attribute_bytes(said));
-		changed |= differs &&
-		           attribute_list_set(wanted, type, form.data, form.size) == ERR_OK;
-		buf_finish(&form);
-	}
-	return changed;
-}

@@ -18,12 +18,6 @@
  * or CKR_HOST_MEMORY. */
 CK_RV attributes_set_forms(const struct attribute_list *key, struct attribute_list *values);
 
-/* Converts the search template `wanted` to the canonical encoding in which nodes store big integers
- * and curve points. A node of release 0.2.0 needs that, because it compares attributes byte by
- * byte. A search template need not name the key type or the curve, so only the attributes that can
- * be recognised without them are converted. Returns true if the call has changed the template. */
-bool attributes_set_forms_sought(struct attribute_list *wanted);
-
 /* Returns true if the attribute `type` of `key` is a big integer. The key matters only for
  * CKA_VALUE, which is a big integer in DSA and Diffie-Hellman keys. */
 bool attribute_is_number(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type);

@@ -32,8 +32,7 @@ static bool is_sane(const struct mechanism_facts *facts, const struct form *form
 		return false;
 	switch (form->kind) {
 	case FORM_GCM:
-		/* An older library asks for an IV (pIv NULL) that its application would never see. */
-		return m->gcm && !m->gcm->iv_size && layout_judge(layout, m->gcm);
+		return m->gcm && layout_judge(layout, m->gcm);
 	case FORM_BYTES:
 		return m->raw.len >= form->min && m->raw.len <= form->max;
 	case FORM_NUMBER:

@@ -652,20 +652,6 @@ static void member_whose_token_is_unable_is_asked_once(void)
 	finish();
 }
 
-static void outdated_member_gets_a_read_as_soon_as_the_current_one_has_failed(void)
-{
-	start(2);
-	members[0].release = MEMBER_CURRENT;
-	members[1].release = MEMBER_OUTDATED;
-	members[1].release_check_at_ms = DEADLINE_NEVER;
-	begin(a_read());
-	one.demand.level = DEMAND_PREFERRED;
-
-	replies(sends_to(&members[0], CONNECTION_FRESH), CRATON__FAULT__FAULT_NOT_SERVING);
-	sends_to(&members[1], CONNECTION_FRESH);
-	finish();
-}
-
 static void call_ends_at_once_when_no_member_is_able(void)
 {
 	start(2);
@@ -953,5 +939,4 @@ TESTS("ha call", SAY(era_above_the_index_of_its_member_is_not_adopted),
       SAY(hedge_is_sent_on_its_new_connection), SAY(busy_member_is_not_retried_while_another_works),
       SAY(busy_member_that_advances_is_retried_for_thirty_times_as_long),
       SAY(member_of_an_earlier_era_or_with_another_cluster_id_is_refused),
-      SAY(reply_before_the_request_does_not_excuse_a_timeout),
-      SAY(outdated_member_gets_a_read_as_soon_as_the_current_one_has_failed))
+      SAY(reply_before_the_request_does_not_excuse_a_timeout))

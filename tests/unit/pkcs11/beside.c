@@ -69,7 +69,7 @@ static CK_RV add_part(CK_SESSION_HANDLE session)
 	return C_EncryptUpdate(session, text, sizeof text, out, &size);
 }
 
-/* The change is made and not answered yet: whoever asks with the ticket from before is told that it is dead, and waits for the next. */
+/* The other threads call while the change is made and not answered yet. */
 static void a_change_of_pin_is_no_end_of_other_threads_calls(void)
 {
 	static calling *const calls[] = { draw, generate, add_part };
@@ -97,7 +97,6 @@ static void a_change_of_pin_is_no_end_of_other_threads_calls(void)
 	module_stop();
 }
 
-/* One after the other, as each is made with the ticket that the other gave. */
 static void of_two_changes_of_pin_one_finds_the_other_made(void)
 {
 	struct caller changers[2];
@@ -119,31 +118,6 @@ static ProtobufCBinaryData ticket(const char *name)
 	return (ProtobufCBinaryData){ strlen(name), BYTES(name) };
 }
 
-/* The ticket that comes is for a login that is over. */
-static void a_change_of_pin_that_outlives_its_login_renews_no_other(void)
-{
-	ProtobufCBinaryData first = ticket("first"), others = ticket("another's"), late = ticket("late"), own = ticket("own");
-	struct ticket_copy now, dead = { "first", 5, 1 };
-	struct login login = { .ends = 0 };
-	login_init(&login);
-	EXPECT(login_begin(&login, CRATON__ROLE__ROLE_USER, &first, 1), CKR_OK);
-	login_change_begin(&login);
-	CU_ASSERT(login_end(&login));
-	EXPECT(login_begin(&login, CRATON__ROLE__ROLE_SO, &others, 2), CKR_OK);
-	login_renew(&login, &late, 3);
-	login_change_end(&login);
-	login_copy(&login, &now);
-	CU_ASSERT(now.size == others.len && memcmp(now.data, others.data, now.size) == 0);
-	CU_ASSERT(login_has_another(&login, &dead));
-	login_change_begin(&login);
-	login_renew(&login, &own, 4);
-	login_change_end(&login);
-	login_copy(&login, &now);
-	CU_ASSERT(now.size == own.len && memcmp(now.data, own.data, now.size) == 0);
-	CU_ASSERT(!login_has_another(&login, &now));
-	login_finish(&login);
-}
-
 static void late_refusal_of_an_old_ticket_does_not_end_the_next_login(void)
 {
 	ProtobufCBinaryData second = ticket("second");
@@ -151,9 +125,11 @@ static void late_refusal_of_an_old_ticket_does_not_end_the_next_login(void)
 	struct login login = { .ends = 0 };
 	login_init(&login);
 	EXPECT(login_begin(&login, CRATON__ROLE__ROLE_USER, &second, 2), CKR_OK);
+	CU_ASSERT_TRUE(login_has_another(&login, &dead));
 	CU_ASSERT_FALSE(login_end_of(&login, &dead));
 	CU_ASSERT_EQUAL(login_role(&login), CRATON__ROLE__ROLE_USER);
 	login_copy(&login, &now);
+	CU_ASSERT_FALSE(login_has_another(&login, &now));
 	CU_ASSERT_TRUE(login_end_of(&login, &now));
 	login_finish(&login);
 }
@@ -272,7 +248,6 @@ static void a_length_that_was_asked_for_is_forgotten_when_the_value_is_changed(v
 }
 
 TESTS("pkcs11 beside", SAY(a_change_of_pin_is_no_end_of_other_threads_calls), SAY(of_two_changes_of_pin_one_finds_the_other_made),
-	SAY(a_change_of_pin_that_outlives_its_login_renews_no_other),
 	SAY(what_is_made_while_the_login_ends_ends_with_it), SAY(two_changes_of_a_session_object_both_stay),
 	SAY(a_length_that_was_asked_for_is_forgotten_when_the_value_is_changed),
 	SAY(key_destroyed_during_a_search_gets_no_new_handle),

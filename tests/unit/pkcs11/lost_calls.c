@@ -214,9 +214,9 @@ struct effect {
 
 static struct effect run_in(const struct call *call, struct scene *scene, int moment)
 {
-	struct effect before = { module.toy.count, module.toy.index, module.toy.generation };
+	struct effect before = { module.toy.count, module.toy.index, module.toy.pin_changes };
 	CU_ASSERT(expect_rv(call->run(scene), CKR_OK, call->name, moment));
-	return (struct effect){ module.toy.count - before.objects, module.toy.index - before.changes, module.toy.generation - before.pins };
+	return (struct effect){ module.toy.count - before.objects, module.toy.index - before.changes, module.toy.pin_changes - before.pins };
 }
 
 static bool is_same(const struct effect *one, const struct effect *other, const struct call *call, int moment)

@@ -36,7 +36,7 @@ static void pin_check_neither_begins_nor_ends_a_login(void)
 	module_stop();
 }
 
-static void pin_generation_of_an_older_node_is_zero(void)
+static void pin_generation_is_that_of_the_slot(void)
 {
 	CK_SESSION_HANDLE session = module_start();
 	CK_ULONG generation = 1;
@@ -68,4 +68,4 @@ static void settings_check_reads_the_files_again(void)
 }
 
 TESTS("pkcs11 next_start", SAY(pin_check_neither_begins_nor_ends_a_login),
-      SAY(pin_generation_of_an_older_node_is_zero), SAY(settings_check_reads_the_files_again))
+      SAY(pin_generation_is_that_of_the_slot), SAY(settings_check_reads_the_files_again))

@@ -63,20 +63,18 @@ static void changing_the_pin_keeps_the_login(void)
 	module_stop();
 }
 
-/* The toy slot takes TOY_PIN as the old PIN of either role, and replies with a ticket of the role that the request names. */
+/* The toy slot takes TOY_PIN as the old PIN of either role. */
 static void change_of_pin_by_the_so_names_the_so(void)
 {
 	CK_SESSION_HANDLE session = module_start();
-	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
-	CK_OBJECT_HANDLE key;
 	EXPECT(C_Logout(session), CKR_OK);
 	EXPECT(login(session, CKU_SO, TOY_SO_PIN), CKR_OK);
 	EXPECT(C_SetPIN(session, BYTES(TOY_PIN), 4, BYTES("5678"), 4), CKR_OK);
-	EXPECT(C_GenerateKey(session, &generation, NULL, 0, &key), CKR_USER_NOT_LOGGED_IN);
+	CHECK_EQUAL(module.toy.changed_role, CRATON__ROLE__ROLE_SO);
 	module_stop();
 }
 
-/* Another application has changed the PIN. */
+/* An administrator has ended the logins. */
 static void a_ticket_that_died_ends_the_login(void)
 {
 	CK_SESSION_HANDLE session = module_start();
@@ -241,7 +239,7 @@ static void note_index_min(void *toy, struct fake_call *call, const Craton__Requ
 	last_index_min = request->index_min;
 }
 
-/* A member that has the key, but not the later change of the PIN, would reject the ticket. */
+/* A member that has the key, but not the later end of all logins, would reject the ticket. */
 static void use_of_an_older_key_needs_the_index_of_the_login(void)
 {
 	CK_SESSION_HANDLE session = module_start();
@@ -249,7 +247,8 @@ static void use_of_an_older_key_needs_the_index_of_the_login(void)
 	pthread_mutex_lock(&module.toy.lock);
 	uint64_t index = module.toy.index += 10;
 	pthread_mutex_unlock(&module.toy.lock);
-	EXPECT(C_SetPIN(session, BYTES(TOY_PIN), 4, BYTES("5678"), 4), CKR_OK);
+	EXPECT(C_Logout(session), CKR_OK);
+	EXPECT(login(session, CKU_USER, TOY_PIN), CKR_OK);
 
 	CK_BYTE block[16] = { 0 };
 	module.amend_reply = note_index_min;

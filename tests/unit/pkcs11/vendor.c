@@ -10,7 +10,6 @@ static char key_id[ID_TEXT_SIZE];
 
 static atomic_uint told; /* the number that the member gives as backup state and as exposure */
 static atomic_ulong record_rv;
-static atomic_bool is_outdated;
 
 /* The last KmipReport or KeyExport. The toy's lock guards it. */
 static char recorded[256];
@@ -54,10 +53,6 @@ static void answer_vendor_request(void *toy, struct fake_call *call, const Crato
 	    request->body_case != CRATON__REQUEST__BODY_KEY_EXPORT)
 		return;
 
-	reply->is_unknown_request = is_outdated;
-	if (is_outdated)
-		return;
-
 	record_request(request);
 	reply->fault = CRATON__FAULT__FAULT_NONE;
 	reply->rv = record_rv;
@@ -80,7 +75,6 @@ static void start(void)
 
 	recorded[0] = '\0';
 	record_rv = CKR_OK;
-	is_outdated = false;
 	module.amend_reply = answer_vendor_request;
 }
 
@@ -148,14 +142,6 @@ static void export_succeeds_only_if_a_member_has_recorded_it(void)
 	module_stop();
 }
 
-static void export_is_not_recorded_by_an_outdated_member(void)
-{
-	start();
-	is_outdated = true;
-	EXPECT(vendor->record_export(session, key, "vault"), CKR_CRATON_NOT_RECORDED);
-	module_stop();
-}
-
 static void call_with_a_bad_argument_records_nothing(void)
 {
 	start();
@@ -180,5 +166,4 @@ TESTS("pkcs11 vendor", SAY(session_object_has_no_unique_id_and_no_kmip_revision)
       SAY(exposure_is_the_members_unless_it_is_of_a_later_release),
       SAY(kmip_report_names_the_client_and_the_object),
       SAY(export_succeeds_only_if_a_member_has_recorded_it),
-      SAY(export_is_not_recorded_by_an_outdated_member),
       SAY(call_with_a_bad_argument_records_nothing))

@@ -1,6 +1,6 @@
 /* The functions of PKCS#11 3.2, and its requests in a cluster where not every member can serve
  * them. */
-#include "ha/demand.h"
+#include "ha/inability.h"
 #include "tests/unit/pkcs11/module.h"
 #include <stdio.h>
 
@@ -16,10 +16,9 @@ static CK_BYTE data[] = "two parts", out[4096];
 /* ---- nodes that add the post-quantum mechanisms to the toy */
 
 static struct node {
-	atomic_bool is_outdated, is_unable;
+	atomic_bool offers_less, is_unable;
 	atomic_uint requests; /* only those that need a token with these mechanisms */
 } nodes[NODES_MAX];
-static atomic_bool omits_parameter_set; /* in the briefs of new keys */
 static atomic_size_t ciphertext_size;
 static struct {
 	size_t size;
@@ -89,19 +88,15 @@ static void answer_node(void *context, struct fake_call *call, const Craton__Req
 {
 	struct node *node = context;
 	node->requests += needs_new_token(request);
-	if (needs_new_token(request) && (node->is_outdated || node->is_unable))
-		reply->fault = node->is_outdated ? CRATON__FAULT__FAULT_MALFORMED
-		                                 : CRATON__FAULT__FAULT_UNABLE;
+	if (needs_new_token(request) && node->is_unable)
+		reply->fault = CRATON__FAULT__FAULT_UNABLE;
 	else if (request->body_case == BODY(ENCAPSULATE_KEY) ||
 	         request->body_case == BODY(DECAPSULATE_KEY))
 		answer_kem(call, request, reply);
 	else
 		toy_answer(&module.toy, call, request, reply);
-	if (reply->body_case == CRATON__REPLY__BODY_MECHANISM_LIST && !node->is_outdated)
+	if (reply->body_case == CRATON__REPLY__BODY_MECHANISM_LIST && !node->offers_less)
 		add_mechanisms(call, reply->mechanism_list);
-	if (reply->body_case == CRATON__REPLY__BODY_CREATED && reply->created->n_list &&
-	    omits_parameter_set)
-		reply->created->list[0]->n_attributes--; /* the list is sorted by type */
 	if (request->body_case == BODY(UNWRAP_KEY)) {
 		unwrapped.size = request->unwrap_key->wrapped.len;
 		unwrapped.last = request->unwrap_key->wrapped.data[unwrapped.size - 1];
@@ -109,7 +104,8 @@ static void answer_node(void *context, struct fake_call *call, const Craton__Req
 	}
 }
 
-/* `kind`: 'n' for a new node, 'o' for an outdated one, 'u' for one whose token is unable. */
+/* `kind`: 'n' for a node with all mechanisms, 'l' for one that offers less, 'u' for one whose token
+ * is unable. */
 static void restart_node(size_t n, char kind)
 {
 	static const char *const names[] = { "a", "b", "c" };
@@ -117,17 +113,14 @@ static void restart_node(size_t n, char kind)
 	snprintf(path, sizeof path, "%s/%s.sock", module.folder, names[n]);
 	if (module.nodes[n])
 		node_stop(n);
-	nodes[n].is_outdated = kind == 'o';
+	nodes[n].offers_less = kind == 'l';
 	nodes[n].is_unable = kind == 'u';
 	nodes[n].requests = 0;
 	module.nodes[n] = fake_node_start(names[n], path, answer_node, &nodes[n]);
-	if (kind == 'o')
-		fake_node_set_outdated(module.nodes[n]);
 }
 
 static CK_SESSION_HANDLE start_cluster(const char *kinds)
 {
-	omits_parameter_set = false;
 	ciphertext_size = CIPHERTEXT_SIZE;
 	module_prepare(strlen(kinds), "");
 	for (size_t i = 0; kinds[i]; i++)
@@ -324,9 +317,6 @@ static void length_of_a_ciphertext_costs_no_request_and_no_key(void)
 	CHECK_EQUAL(out[CIPHERTEXT_SIZE - 1], 'c');
 	EXPECT(C_DecapsulateKey(s, &ml_kem, pair.private_key, NULL, 0, out, size, &again), CKR_OK);
 	CU_ASSERT(key != CK_INVALID_HANDLE && again != CK_INVALID_HANDLE && key != again);
-	omits_parameter_set = true;
-	EXPECT(encapsulate_with(s, make_pair(s, CKM_ML_KEM_KEY_PAIR_GEN).public_key), CKR_OK);
-	CHECK_EQUAL(module.toy.reads, 1);
 	module_stop();
 }
 
@@ -407,37 +397,9 @@ static void search_compares_a_seed_with_its_leading_zeros(void)
 
 /* ---- members that cannot serve */
 
-static void outdated_members_get_no_post_quantum_request(void)
+static void idle_application_finds_the_mechanisms_that_members_gain(void)
 {
-	CK_SESSION_HANDLE s = start_cluster("ono");
-	struct pair kem = make_pair(s, CKM_ML_KEM_KEY_PAIR_GEN),
-		    dsa = make_pair(s, CKM_ML_DSA_KEY_PAIR_GEN);
-	for (int i = 0; i < 6; i++) {
-		EXPECT(encapsulate_with(s, kem.public_key), CKR_OK);
-		EXPECT(sign_with(s, &ml_dsa, dsa.private_key), CKR_OK);
-		stepped_clock_advance(RELEASE_CHECK_MS / 2);
-	}
-	CHECK_EQUAL(nodes[0].requests + nodes[2].requests, 0);
-	module_stop();
-}
-
-static void outdated_member_serves_reads_at_once_and_keys_after_its_upgrade(void)
-{
-	CK_SESSION_HANDLE s = start_cluster("on");
-	struct pair pair = make_pair(s, CKM_ML_DSA_KEY_PAIR_GEN);
-	node_stop(1);
-	EXPECT(C_GetAttributeValue(s, pair.private_key, &(CK_ATTRIBUTE){ CKA_TOKEN, out, 1 }, 1),
-	       CKR_OK);
-	EXPECT(sign_with(s, &ml_dsa, pair.private_key), CKR_DEVICE_ERROR);
-	CHECK_EQUAL(nodes[0].requests, 0);
-	restart_node(0, 'n');
-	EXPECT(sign_with(s, &ml_dsa, pair.private_key), CKR_OK);
-	module_stop();
-}
-
-static void idle_application_finds_the_mechanisms_of_upgraded_members(void)
-{
-	start_cluster("ooo");
+	start_cluster("lll");
 	EXPECT(C_GetMechanismInfo(SLOT, CKM_ML_DSA, &(CK_MECHANISM_INFO){ 0 }),
 	       CKR_MECHANISM_INVALID);
 	restart_node(0, 'n');
@@ -447,10 +409,10 @@ static void idle_application_finds_the_mechanisms_of_upgraded_members(void)
 	module_stop();
 }
 
-/* The outdated node offers AES-GCM, but not for unwrapping. */
+/* At first the node offers AES-GCM, but not for unwrapping. */
 static void running_application_finds_a_new_use_of_a_known_mechanism(void)
 {
-	CK_SESSION_HANDLE s = start_cluster("o");
+	CK_SESSION_HANDLE s = start_cluster("l");
 	CK_OBJECT_HANDLE with = make_aes(s, true, "with"), key = make_aes(s, true, "key"), back;
 	CK_BYTE iv[12] = { 7 };
 	CK_GCM_PARAMS gcm = { iv, sizeof iv, 8 * sizeof iv, data, 3, 128 };
@@ -468,28 +430,9 @@ static void running_application_finds_a_new_use_of_a_known_mechanism(void)
 	module_stop();
 }
 
-static void outdated_cluster_refuses_at_once_and_gets_no_seed(void)
-{
-	CK_SESSION_HANDLE s = start_cluster("ooo");
-	CK_OBJECT_CLASS class = CKO_PRIVATE_KEY;
-	CK_KEY_TYPE type = CKK_ML_DSA;
-	CK_ATTRIBUTE wanted[] = { { CKA_CLASS, &class, sizeof class },
-		                  { CKA_KEY_TYPE, &type, sizeof type },
-		                  { CKA_SEED, out, 32 } };
-	CK_OBJECT_HANDLE key;
-	node_stop(2);
-	EXPECT(encapsulate_with(s, make_aes(s, false, "aes")), CKR_MECHANISM_INVALID);
-	unsigned before = module_requests();
-	EXPECT(C_CreateObject(s, wanted, 3, &key), CKR_ATTRIBUTE_VALUE_INVALID);
-	CHECK_EQUAL(module_requests(), before);
-	class = CKO_PUBLIC_KEY;
-	EXPECT(C_CreateObject(s, wanted, 2, &key), CKR_OK);
-	module_stop();
-}
-
 static void unable_member_is_tried_last_for_a_while(void)
 {
-	CK_SESSION_HANDLE s = start_cluster("uno");
+	CK_SESSION_HANDLE s = start_cluster("un");
 	CK_OBJECT_HANDLE key = make_pair(s, CKM_ML_DSA_KEY_PAIR_GEN).private_key;
 	nodes[1].is_unable = true;
 	EXPECT(sign_with(s, &ml_dsa, key), CKR_KEY_FUNCTION_NOT_PERMITTED);
@@ -515,10 +458,7 @@ TESTS("pkcs11 version_3_2", SAY(list_of_3_2_is_complete_and_has_no_asynchronous_
       SAY(encapsulation_checks_key_mechanism_and_session),
       SAY(ml_dsa_tells_its_length_at_once_and_takes_long_messages),
       SAY(search_compares_a_seed_with_its_leading_zeros),
-      SAY(outdated_members_get_no_post_quantum_request),
-      SAY(outdated_member_serves_reads_at_once_and_keys_after_its_upgrade),
-      SAY(outdated_cluster_refuses_at_once_and_gets_no_seed),
-      SAY(idle_application_finds_the_mechanisms_of_upgraded_members),
+      SAY(idle_application_finds_the_mechanisms_that_members_gain),
       SAY(running_application_finds_a_new_use_of_a_known_mechanism),
       SAY(unable_member_is_tried_last_for_a_while),
       SAY(encapsulation_refuses_a_ciphertext_of_another_length))

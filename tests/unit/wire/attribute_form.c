@@ -234,38 +234,9 @@ static void numbers_have_no_leading_zeros_and_other_values_keep_theirs(void)
 	becomes(CKK_RSA, none, CKA_ID, zeros, CKR_OK, zeros);
 }
 
-static void is_sought_as(CK_ATTRIBUTE_TYPE type, struct bytes given, struct bytes want)
-{
-	struct attribute_list wanted = { NULL, 0 };
-	CHECK_EQUAL(attribute_list_set(&wanted, type, given.data, given.size), ERR_OK);
-	bool differs = given.size != want.size || memcmp(given.data, want.data, want.size) != 0;
-	CU_ASSERT_EQUAL(attributes_set_forms_sought(&wanted), differs);
-	const Craton__Attribute *got = attribute_list_get(&wanted, type);
-	CU_ASSERT(got->value.len == want.size &&
-	          memcmp(got->value.data, want.data, want.size) == 0);
-	attribute_list_finish(&wanted);
-}
-
-/* Such a template often has the one attribute only. */
-static void a_search_needs_no_key_type(void)
-{
-	static const struct bytes zeros = { "\0\x80", 2 }, bare = { "\x80", 1 },
-				  name = { "\x13\x05P-256", 7 };
-	uint8_t raw[65] = { 4, 0x3f, 1 };
-	struct encoded octets = wrapped(0x04, (struct bytes){ raw, 65 }),
-		       edwards = wrapped(0x04, (struct bytes){ raw, 32 });
-	is_sought_as(CKA_MODULUS, zeros, bare);
-	is_sought_as(CKA_ID, zeros, zeros);
-	is_sought_as(CKA_EC_PARAMS, name, p256);
-	is_sought_as(CKA_EC_POINT, (struct bytes){ raw, 65 }, BYTES_OF(octets));
-	is_sought_as(CKA_EC_POINT, BYTES_OF(octets), BYTES_OF(octets));
-	is_sought_as(CKA_EC_POINT, BYTES_OF(edwards), BYTES_OF(edwards));
-}
-
 TESTS("wire: attribute form", SAY(a_point_is_an_octet_string_whatever_it_was),
       SAY(a_raw_point_is_not_taken_for_an_octet_string),
       SAY(edwards_and_montgomery_points_are_octet_strings_too),
       SAY(a_curve_is_its_object_identifier), SAY(a_curve_that_cannot_be_is_refused),
       SAY(a_private_value_is_as_long_as_the_order),
-      SAY(numbers_have_no_leading_zeros_and_other_values_keep_theirs),
-      SAY(a_search_needs_no_key_type))
+      SAY(numbers_have_no_leading_zeros_and_other_values_keep_theirs))

@@ -166,8 +166,6 @@ static void gcm_without_an_iv_encrypts_nothing(void)
 	CU_ASSERT_EQUAL(mechanism_check_use(asked, CKF_ENCRYPT), CKR_MECHANISM_PARAM_INVALID);
 	CU_ASSERT_EQUAL(mechanism_check_use(asked, CKF_WRAP), CKR_MECHANISM_PARAM_INVALID);
 	CU_ASSERT_EQUAL(mechanism_check_use(asked, CKF_DECRYPT), CKR_OK);
-	asked->gcm->iv_size = 12; /* as an older library asks for an IV that its application is never told */
-	REFUSED_WIRE(asked);
 	craton__mechanism__free_unpacked(asked, NULL);
 }
 
