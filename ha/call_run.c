@@ -525,7 +525,9 @@ static void fill_message(const struct group *group, struct request *request)
 	}
 
 	request->message.slot = group->settings.slot;
-	request->message.knows_may_differ = true; /* only for nodes of 0.6.0 */
+
+	/* Only for nodes of 0.6.0. */
+	request->message.knows_may_differ = true;
 	request->message.knows_deferred_check = is_mutation;
 }
 

@@ -66,8 +66,7 @@ enum pair_change {
 /* Updates domain keys (the cluster's shared wrapping and HMAC keys) that an older release has
  * created. It adds their RSA wrapping pair if that is missing, or tightens the attributes of a pair
  * with which a holder of the user PIN could extract other keys. No key changes its value. If the
- * process is killed at any point, the token still works, even with an older release, and the call
- * can be repeated.
+ * process is killed at any point, the token still works, and the call can be repeated.
  *
  * Returns ERR_CONFIG if the SO PIN is missing or wrong, or if the token does not enforce the
  * attributes that restrict the pair's use. The token's old objects then stay. */

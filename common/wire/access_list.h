@@ -2,11 +2,9 @@
  * the `craton` command both parse entries with these functions. An empty list admits every client,
  * with all rights.
  *
- * An entry is a client's name. Once the cluster has reached RIGHTS_LEVEL (common/wire/levels.h), an
- * entry may also give the client's rights, as in "client:web=sign". Nodes of release 0.3.0 and
- * earlier refuse such an entry as malformed, so they can never admit a client and ignore its
- * rights. If a request or an event has a name without rights, a client that is already listed keeps
- * its rights, and a new client gets all rights. */
+ * An entry is a client's name. It may also give the client's rights, as in
+ * "client:web=sign". If a request or an event has a name without rights, a client that is already
+ * listed keeps its rights, and a new client gets all rights. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>

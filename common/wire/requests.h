@@ -28,7 +28,7 @@
 	X(SLOT_INFO, answer_slot_info, TOUCHES_SLOT, NOT_AUDITED, \
 	  LIBRARY(REQUEST_READ, STATS_INFO)) \
 	X(MECHANISM_LIST, answer_mechanism_list, TOUCHES_SLOT | NEEDS_SERVING, NOT_AUDITED, \
-	  LIBRARY(REQUEST_READ, STATS_INFO), .demand = DEMAND_BY_OFFER) \
+	  LIBRARY(REQUEST_READ, STATS_INFO)) \
 	X(LOGIN, answer_login, TOUCHES_SLOT | NEEDS_SERVING | NEEDS_REQUEST, NOT_AUDITED, \
 	  LIBRARY(REQUEST_SHORT_MUTATION, STATS_LOGIN)) \
 	X(INIT_TOKEN, answer_init_token, CHANGES_SLOT, audit_init_token, \
@@ -41,13 +41,13 @@
 	X(RANDOM, answer_random, TOUCHES_SLOT | NEEDS_SERVING, NOT_AUDITED, \
 	  LIBRARY(REQUEST_READ, STATS_RANDOM)) \
 	X(CRYPT, answer_crypt, USES_OBJECTS, NOT_AUDITED, LIBRARY(REQUEST_READ, STATS_SIGN), \
-	  .demand = DEMAND_BY_USE, MECHANISM_IN(crypt)) \
+	  MECHANISM_IN(crypt)) \
 	X(WRAP_KEY, answer_wrap_key, USES_OBJECTS, NOT_AUDITED, \
-	  LIBRARY(REQUEST_READ, STATS_WRAP), .demand = DEMAND_BY_WRAP, MECHANISM_IN(wrap_key)) \
+	  LIBRARY(REQUEST_READ, STATS_WRAP), MECHANISM_IN(wrap_key)) \
 	X(FIND, answer_find, USES_OBJECTS, NOT_AUDITED, LIBRARY(REQUEST_READ, STATS_FIND), \
-	  .demand = DEMAND_BY_SEARCH, TEMPLATE_IN(find)) \
+	  TEMPLATE_IN(find)) \
 	X(GET_ATTRIBUTES, answer_get_attributes, USES_OBJECTS, NOT_AUDITED, \
-	  LIBRARY(REQUEST_READ, STATS_READ), .demand = DEMAND_BY_READ) \
+	  LIBRARY(REQUEST_READ, STATS_READ)) \
 	X(OBJECT_SIZE, answer_object_size, USES_OBJECTS, NOT_AUDITED, \
 	  LIBRARY(REQUEST_READ, STATS_READ)) \
 	X(KMIP_REPORT, answer_kmip_report, TOUCHES_SLOT | TAKES_TICKET, NOT_AUDITED, \
@@ -58,44 +58,44 @@
 	  LIBRARY(REQUEST_READ, STATS_INFO)) \
 	X(SET_ATTRIBUTES, answer_set_attributes, CHANGES_OBJECTS, audit_set_attributes, \
 	  LIBRARY(REQUEST_SHORT_MUTATION, STATS_CHANGE), .action = "object.change", \
-	  .demand = DEMAND_BY_TEMPLATE, TEMPLATE_IN(set_attributes)) \
+	  TEMPLATE_IN(set_attributes)) \
 	X(DESTROY_OBJECT, answer_destroy_object, CHANGES_OBJECTS, audit_destroy_object, \
 	  LIBRARY(REQUEST_SHORT_MUTATION, STATS_DESTROY), .action = "object.destroy") \
 	/* Requests of applications that create objects. */ \
 	X(CREATE_OBJECT, answer_create_object, CHANGES_OBJECTS, NOT_AUDITED, \
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_CREATE), .creation = CREATION_IMPORT, \
-	  .action = "object.import", .demand = DEMAND_BY_IMPORT, \
+	  .action = "object.import", \
 	  TEMPLATE_IN(create_object)) \
 	X(COPY_OBJECT, answer_copy_object, CHANGES_OBJECTS, NOT_AUDITED, \
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_COPY), .creation = CREATION_COPY, \
-	  .action = "object.copy", .demand = DEMAND_BY_TEMPLATE, \
+	  .action = "object.copy", \
 	  TEMPLATE_IN(copy_object), PARENT_IN(copy_object, object), .use = "copy") \
 	X(GENERATE_KEY, answer_generate_key, CHANGES_OBJECTS, NOT_AUDITED, \
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_GENERATE), .creation = CREATION_GENERATE, \
-	  .action = "object.generate", .demand = DEMAND_BY_TEMPLATE, \
+	  .action = "object.generate", \
 	  MECHANISM_IN(generate_key), TEMPLATE_IN(generate_key)) \
 	X(GENERATE_KEY_PAIR, answer_generate_key_pair, CHANGES_OBJECTS, NOT_AUDITED, \
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_GENERATE), .creation = CREATION_GENERATE, \
-	  .action = "object.generate", .demand = DEMAND_BY_PAIR, \
+	  .action = "object.generate", \
 	  MECHANISM_IN(generate_key_pair), PAIR_TEMPLATES_IN(generate_key_pair)) \
 	X(UNWRAP_KEY, answer_unwrap_key, CHANGES_OBJECTS, NOT_AUDITED, \
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_UNWRAP), .creation = CREATION_UNWRAP, \
-	  .action = "object.unwrap", .demand = DEMAND_BY_IMPORT, \
+	  .action = "object.unwrap", \
 	  MECHANISM_IN(unwrap_key), TEMPLATE_IN(unwrap_key), \
 	  PARENT_IN(unwrap_key, unwrapping_key)) \
 	X(DERIVE_KEY, answer_derive_key, CHANGES_OBJECTS, NOT_AUDITED, \
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_DERIVE), .creation = CREATION_DERIVE, \
-	  .action = "object.derive", .demand = DEMAND_BY_TEMPLATE, \
+	  .action = "object.derive", \
 	  MECHANISM_IN(derive_key), TEMPLATE_IN(derive_key), PARENT_IN(derive_key, base_key), \
 	  .use = "derive") \
 	X(ENCAPSULATE_KEY, answer_encapsulate_key, CHANGES_OBJECTS, NOT_AUDITED, \
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_ENCAPSULATE), .creation = CREATION_DERIVE, \
-	  .action = "object.encapsulate", .demand = DEMAND_BY_KEM, \
+	  .action = "object.encapsulate", \
 	  MECHANISM_IN(encapsulate_key), TEMPLATE_IN(encapsulate_key), \
 	  PARENT_IN(encapsulate_key, public_key), .use = "encapsulate") \
 	X(DECAPSULATE_KEY, answer_decapsulate_key, CHANGES_OBJECTS, NOT_AUDITED, \
 	  LIBRARY(REQUEST_LONG_MUTATION, STATS_DECAPSULATE), .creation = CREATION_DERIVE, \
-	  .action = "object.decapsulate", .demand = DEMAND_BY_KEM, \
+	  .action = "object.decapsulate", \
 	  MECHANISM_IN(decapsulate_key), TEMPLATE_IN(decapsulate_key), \
 	  PARENT_IN(decapsulate_key, private_key), .use = "decapsulate") \
 	/* Requests of administrators about slots and their objects. */ \
@@ -301,47 +301,6 @@ enum stats_kind {
 		STATS_KIND_COUNT
 };
 
-/* The part of a request that decides whether it needs PKCS#11 3.2, and so a node of a newer
- * release. The library uses this to choose a member (ha/demand.h). */
-enum request_demand {
-	/* The request never needs PKCS#11 3.2. */
-	DEMAND_BY_NOTHING,
-
-	/* The request needs PKCS#11 3.2 if the key that it uses is a post-quantum key. */
-	DEMAND_BY_USE,
-
-	/* The request needs PKCS#11 3.2 if the key that it wraps is a post-quantum key. */
-	DEMAND_BY_WRAP,
-
-	/* The request is an encapsulation or a decapsulation, and always needs PKCS#11 3.2. */
-	DEMAND_BY_KEM,
-
-	/* The request generates a key pair, and needs PKCS#11 3.2 if its mechanism or either
-	 * template uses that version. */
-	DEMAND_BY_PAIR,
-
-	/* The request imports or unwraps a key, and needs PKCS#11 3.2 if its template uses that
-	 * version. The library never sends a post-quantum private key to a node whose release lacks
-	 * PKCS#11 3.2. */
-	DEMAND_BY_IMPORT,
-
-	/* The request needs PKCS#11 3.2 if its template uses that version, or if the object that it
-	 * concerns is a post-quantum key. */
-	DEMAND_BY_TEMPLATE,
-
-	/* The library prefers a node that supports PKCS#11 3.2 if the request reads a post-quantum
-	 * key, or an attribute of PKCS#11 3.2. */
-	DEMAND_BY_READ,
-
-	/* The library prefers a node that supports PKCS#11 3.2 if the search template has an
-	 * attribute or a key type of PKCS#11 3.2. */
-	DEMAND_BY_SEARCH,
-
-	/* The library always prefers a node that supports PKCS#11 3.2, because the reply lists
-	 * mechanisms and should include those of PKCS#11 3.2. */
-	DEMAND_BY_OFFER,
-};
-
 /* The way in which a request creates a new object, or CREATION_NONE if it creates none. */
 enum request_creation {
 	CREATION_NONE,
@@ -363,7 +322,6 @@ struct request_type {
 
 	enum request_kind kind;
 	enum stats_kind metric;
-	enum request_demand demand;
 	enum request_creation creation;
 
 	/* The name under which the audit trail records the request when it creates an object or is

@@ -140,7 +140,7 @@ static CK_RV prove_and_set_pin(struct context *context, struct shown_pin proof, 
 }
 
 /* Replies to a change of PIN. A client that is logged in gets its ticket back, the proof of its
- * login, which the library expects in the reply. */
+ * login, which a library of 0.6.0 stores. */
 static CK_RV answer_with_ticket(struct context *context)
 {
 	struct slot_record slot;

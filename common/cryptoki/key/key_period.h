@@ -7,8 +7,7 @@
 #include "common/cryptoki/attribute/attributes.h"
 
 /* The period in seconds, as KEY_PERIOD_SIZE bytes, big endian. 0 means that it has been cleared.
- * Only a master key can have it, and only in a cluster whose format level is at least PERIOD_LEVEL.
- * A copy gets it only from its template.
+ * Only a master key can have it. A copy gets it only from its template.
  *
  * When a new version is put into use, the node gives it the period of the version that it replaces,
  * unless the same call sets the attribute. */
@@ -28,9 +27,8 @@
 /* The longest period, which is 36,500 days. */
 #define KEY_PERIOD_S_MAX (UINT64_C(36500) * 86400)
 
-/* A value of CKA_CRATON_ROTATE_AFTER that marks the key as never to be rotated, from
- * ROTATION_MARK_LEVEL on. Such a key has no period. While it has its plain label, the nodes refuse
- * a further version with that label. */
+/* A value of CKA_CRATON_ROTATE_AFTER that marks the key as never to be rotated. Such a key has no
+ * period. While it has its plain label, the nodes refuse a further version with that label. */
 #define KEY_PERIOD_REFUSED UINT64_MAX
 
 struct key_schedule {

@@ -13,9 +13,8 @@ extern const struct key_use_flag {
 } key_use_flags[KEY_USE_FLAG_COUNT];
 
 /* The vendor attribute of a session object that holds the object id of the token object from which
- * it was copied. Only a node sets this attribute, CKA_CRATON_SOURCE_LABEL and CKA_CRATON_SOURCE_ID,
- * and only once the cluster's format version has reached COPY_SOURCE_LEVEL. A client cannot change
- * them, because an HMAC covers the wrapped key and these attributes. */
+ * it was copied. Only a node sets this attribute, CKA_CRATON_SOURCE_LABEL and CKA_CRATON_SOURCE_ID.
+ * A client cannot change them, because an HMAC covers the wrapped key and these attributes. */
 #define CKA_CRATON_COPY_SOURCE (CKA_VENDOR_DEFINED | 0x03720001UL)
 
 /* The CKA_LABEL of the token object from which a session object was copied. */

@@ -6,8 +6,8 @@
 #include <stdbool.h>
 
 /* Marks a non-extractable key that gained CKA_DERIVE after its creation. Nodes refuse the copying
- * mechanisms for such a key (node/rules/derivation.h), and set the mark from COPYING_LEVEL on. It
- * is sealed with the key's other attributes, copies inherit it, and no call removes it. */
+ * mechanisms for such a key (node/rules/derivation.h). The mark is sealed with the key's other
+ * attributes, copies inherit it, and no call removes it. */
 #define CKA_CRATON_GAINED_DERIVE (CKA_VENDOR_DEFINED | 0x03720004UL)
 
 #define COPYING_MECHANISM_COUNT 5

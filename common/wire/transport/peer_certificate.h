@@ -21,8 +21,7 @@ struct certificate_summary {
 	 * certificate has none. */
 	char identity[IDENTITY_TEXT_SIZE];
 
-	/* The SHA-256 of the SubjectPublicKeyInfo exactly as the certificate encodes it. Release
-	 * 0.3.0 compares only this hash. */
+	/* The SHA-256 of the SubjectPublicKeyInfo exactly as the certificate encodes it. */
 	uint8_t key[SHA256_SIZE];
 
 	/* The hashes of all common encodings of the public key. Keys are compared by these
