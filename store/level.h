@@ -12,6 +12,9 @@
  * `craton cluster upgrade` does that. Otherwise it happens a day after the last node was upgraded
  * (node/reconcile/gate.h). The level is never lowered.
  *
+ * A node serves only from LEVEL_FLOOR on, the level of the previous release. So only the directory
+ * knows lower levels (store/released_levels.h).
+ *
  * To change what nodes write for each other:
  *
  * 1. Give the feature a constant in common/wire/levels.h.
@@ -29,6 +32,13 @@
 
 /* The level (format version) of release 0.1.0. The events of that release have Event.level 0. */
 #define LEVEL_FIRST 1
+
+/* A cluster that was founded below these levels may hold results from before their features. From
+ * AGREEMENT_LEVEL on, members compare their tokens' results (node/agreement/view.h). From
+ * OLD_FORMAT_LEVEL on, no token encrypts with an option that it ignores
+ * (node/agreement/obedience.h). */
+#define AGREEMENT_LEVEL 3
+#define OLD_FORMAT_LEVEL 6
 
 struct database;
 struct directory;

@@ -16,6 +16,7 @@
 #include "store/sql/database.h"
 #include "store/directory.h"
 #include "store/level.h"
+#include "store/released_levels.h"
 #include "store/sql/rows.h"
 #include "store/size.h"
 #include "store/sql/slot_cache.h"

@@ -44,10 +44,6 @@ struct cluster_setting {
 	const char *name;
 	enum setting_votes votes;
 
-	/* The lowest format version (level.h) that the cluster must have reached before the setting
-	 * can be set. */
-	uint32_t level;
-
 	/* The default value, which holds while none is stored. A duration, size or count whose
 	 * default is 0 also accepts the value "off". */
 	uint64_t preset;

@@ -1,5 +1,6 @@
 /* A slot's access list: the clients and users that may see the slot, and their rights. */
 #include "store/slot/slot_access.h"
+#include "store/released_levels.h"
 #include <stdlib.h>
 #include <string.h>
 

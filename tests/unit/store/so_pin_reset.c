@@ -1,4 +1,5 @@
 /* The directory's rules for setting an SO PIN without the old one. */
+#include "store/released_levels.h"
 #include "store/slot/so_pin_reset.h"
 #include "store/level.h"
 #include "tests/check.h"
