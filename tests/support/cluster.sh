@@ -34,9 +34,9 @@ start_cluster() { # start_cluster NODES [craton dev start's options]
 	. "$cluster/env"
 	local count=$1
 	[ ! -d "$cluster/w" ] || count=$((count + 1))
-	[ "$craton" != "$CRATON_BUILD/craton" ] || until_true "the cluster has the records of its members" has_member_records "$count"
+	until_true "the cluster has the records of its members" has_member_records "$count"
 }
-# Nodes serve before that, and a record needs a majority. Release 0.1.0 has none.
+# Nodes serve before that, and a record needs a majority.
 has_member_records() { [ "$(admin member list --json 2>/dev/null | grep -o '"client_address":"[^"]' | wc -l)" = "$1" ]; }
 status() { admin status "$@"; }
 is_healthy() { status >/dev/null 2>&1; } # `craton status` succeeds

@@ -1,7 +1,7 @@
 """An application that keeps using resident keys, and the check of each of its results with the keys' known values.
 
 resident_load.py HISTORY PAUSE_SECONDS KIND:LABEL... is the application. It has a thread for each key, appends a line of JSON to HISTORY for each
-use, and ends with its input. It is a process of its own, so that it can have another network and the library of another release."""
+use, and ends with its input. It is a process of its own, so that it can have another network."""
 import collections
 import concurrent.futures
 import ctypes
@@ -89,13 +89,13 @@ def main(path, pause_seconds, *keys):
 # ---- the test's side
 
 class ResidentLoad:
-    """A running application that uses these OwnerKeys. `variables` replace those of the cluster, such as CRATON_MODULE."""
+    """A running application that uses these OwnerKeys."""
 
-    def __init__(self, cluster, path, keys, pause_seconds=0.02, wrapper=(), **variables):
+    def __init__(self, cluster, path, keys, pause_seconds=0.02, wrapper=()):
         self.keys, self.counts = {key.label: key for key in keys}, collections.Counter()
         self.history, self.unfinished_line = open(path, "x+"), ""
         command = [*wrapper, sys.executable, "-B", __file__, path, str(pause_seconds), *(f"{key.kind}:{key.label}" for key in keys)]
-        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, env={**os.environ, **cluster.read_environment(), **variables})
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, env={**os.environ, **cluster.read_environment()})
 
     def check(self):
         """Each use so far has given the right result. Returns the number of uses by label."""

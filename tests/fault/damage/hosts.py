@@ -1,4 +1,4 @@
-"""The three nodes of a damage run, with the work of their service manager and their administrator, and a spare host that restores backups."""
+"""The three nodes of a damage with the work of their service manager and their administrator, and a spare host that restores backups."""
 import contextlib
 import os
 import re
@@ -7,7 +7,7 @@ import signal
 import subprocess
 
 from cluster import QUICK, Node, statuses
-from clusters import PATIENCE_SECONDS, Trouble, must, read, reserve_port, run, until, write
+from clusters import PATIENCE_SECONDS, Trouble, must, read, reserve_port, until, write
 from damage import DamageCluster
 from isolation import dies_with_us
 from joining import Command
@@ -19,13 +19,11 @@ PATIENT = f"[timeouts]\ncommand = {PATIENCE_SECONDS}s\n[recovery]\nwait = {PATIE
 
 
 class Hosts(DamageCluster):
-    def __init__(self, folder, product, build):
-        """The programs come from `product`, and the faults from `build`."""
-        super().__init__(folder, product)
+    def __init__(self, folder, build):
+        super().__init__(folder, build)
         self.tests = f"{build}/tests"
-        self.nodes = [Node(name, f"{folder}/{name}", product, dies_with_us()) for name in NAMES]
-        self.spare = Node("spare", f"{folder}/spare", product, dies_with_us())
-        self.can_verify = "cluster verify" in run([f"{product}/craton", "cluster", "--help"], succeeds=None)
+        self.nodes = [Node(name, f"{folder}/{name}", build, dies_with_us()) for name in NAMES]
+        self.spare = Node("spare", f"{folder}/spare", build, dies_with_us())
         self.victim = None    # the only node that may end by itself
 
     def found(self):

@@ -11,5 +11,3 @@ damage_short_run = ['--seed', '2', '--each',
 ]
 test('damage: short run', find_program('run'), args: damage_short_run, suite: ['damage', 'fault', 'sqlite'],
   depends: damage_run_depends, env: damage_run_env, timeout: 900)
-test('damage: short run fails on 0.5.0', find_program('control'), args: damage_short_run, suite: ['damage', 'fault', 'integration'],
-  depends: damage_run_depends, env: damage_run_env, timeout: 900)

@@ -112,7 +112,7 @@ class Trial:
         self.save_backup()
 
         # Otherwise the node's next start comes before its daily check.
-        if self.dice.random() < 0.75 and self.hosts.can_verify and not self.victim.has_ended():
+        if self.dice.random() < 0.75 and not self.victim.has_ended():
             self.notes.append("checked")
             self.hosts.administer("cluster", "verify", timeouts=QUICK, succeeds=None)
 
@@ -180,7 +180,7 @@ class Trial:
         must(self.victim.process.returncode >= 0, f"no recovery: the node crashes at its stop: {self.victim.last_words()}")
         self.victim.start()
         self.recover()
-        if self.hosts.can_verify and not self.hosts.passes_verification():
+        if not self.hosts.passes_verification():
             self.recover()
             self.hosts.administer("cluster", "verify")
 

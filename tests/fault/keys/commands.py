@@ -58,10 +58,10 @@ def read_version(text):
 
 
 class Commands:
-    """`programs` is the folder with craton and the library. `is_release`: they lack `convert`, `follow` and --mechanisms."""
+    """`programs` is the folder with craton and the library."""
 
-    def __init__(self, cluster, folder, programs, is_release):
-        self.cluster, self.folder, self.craton, self.is_release = cluster, folder, programs + "/craton", is_release
+    def __init__(self, cluster, folder, programs):
+        self.cluster, self.folder, self.craton = cluster, folder, programs + "/craton"
         self.history = History(folder + "/history.jsonl")
         self.backups = Backups(folder, self.history)
         self.environment = {**os.environ, "CRATON_PIN": cluster.environment["CRATON_PIN"], "CRATON_MODULE": programs + "/libcraton-pkcs11.so"}
@@ -147,7 +147,7 @@ class Commands:
 
     def create_keys(self):
         """The existing key is as release 0.3.0 made it."""
-        self.make_version("create", NEW_KEY, PATIENT, *([] if self.is_release else ["--mechanisms", "aes-gcm"]))
+        self.make_version("create", NEW_KEY, PATIENT, "--mechanisms", "aes-gcm")
         self.use_stock_program("--keygen", "--key-type", "AES:32", "--sensitive", "--private", "--usage-decrypt", "--label", EXISTING_KEY,
                                "--id", "636b00000001" + os.urandom(10).hex())
 
@@ -166,9 +166,8 @@ class Commands:
         return event.get("version")
 
     def convert(self, key, route=PATIENT):
-        if not self.is_release:
-            with self.record("convert", key, route, "key", "convert", key):
-                pass
+        with self.record("convert", key, route, "key", "convert", key):
+            pass
 
     def destroy(self, key, version, route=PATIENT):
         with self.record("destroy", key, route, "key", "destroy", key, "--version", str(number_of(version)), "--yes") as (event, _):
@@ -229,7 +228,7 @@ class Commands:
                 self.follower.send_signal(how)
                 self.follower.wait(PATIENCE_SECONDS)
                 self.follower = None
-            elif is_wanted and not self.follower and not self.is_release:
+            elif is_wanted and not self.follower:
                 before, environment = self.prepare("follow", Route())
                 with open(self.folder + "/follow.log", "a") as log:
                     self.follower = subprocess.Popen([*before, self.craton, "backup", "follow", self.backups.followed], env=environment,

@@ -4,7 +4,6 @@ master_key_scenes = 'killed-commands,destroy-earlier,destroy-newest,missed-rotat
 master_key_runs = {
   'master keys': [[], ['--seed', '1', '--seconds', '0', '--only', master_key_scenes]],
   'master keys, extractions': [[], ['--seed', '6', '--seconds', '0', '--only', 'extract-spare,extract-spare']],
-  'master keys, the faults of 0.3.0 are found': [['integration', 'upgrade'], ['--seed', '1', '--seconds', '0', '--only', master_key_scenes, '--control']],
   'master keys, new domain keys': [['integration'], ['--seed', '1', '--seconds', '0', '--only', 'replace-after-partition']],
   'master keys, new domain keys at work': [['integration'], ['--seed', '2', '--seconds', '0', '--only', 'replace-abandoned,replace-at-work,restore-nightly']],
   'master keys, going back': [['integration'], ['--seed', '7', '--seconds', '0', '--only', 'go-back-converted,go-back-rejoined,go-back-unfinished']],

@@ -12,10 +12,8 @@ make_administrators() { # make_administrators NAME...
 	printf '[member a]\naddress = unix:%s\n[members]\nlearn = no\n' "$cluster/a/socket" >"$dir/root.conf"
 	for name; do must_run as_root certificate issue "admin:$name" --authority "$cluster" --output "$dir/$name"; done
 }
-is_gate_open() { as_root status --json | grep -q '"approvals":{'; }
 require_two_of() { # require_two_of NAME...
 	local name
-	until_true "the version gate is open" is_gate_open
 	for name; do must_run as_root approver add "$name" --certificate "$dir/$name/admin-$name.pem"; done
 	must_run as_root cluster set approvals 2
 }

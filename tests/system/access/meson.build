@@ -19,10 +19,6 @@ runs = {
   'logins': {},
   'quota': { 'in': ['integration'] },
   'rights': {},
-  'rights, beside 0.2.0': { 'run': ['rights', '0.2.0'], 'in': ['upgrade', 'integration'] },
-  'rights, beside 0.3.0': { 'run': ['rights', '0.3.0'], 'in': ['upgrade', 'integration'] },
-  'rights, beside 0.4.0': { 'run': ['rights', '0.4.0'], 'in': ['upgrade', 'integration'] },
-  'rights, beside 0.5.0': { 'run': ['rights', '0.5.0'], 'in': ['upgrade', 'integration'] },
   'slots': {},
   'clients-issue': { 'in': ['integration'] },
 }

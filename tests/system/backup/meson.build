@@ -24,7 +24,3 @@ soak_runs = {
   'recover, killed at each change': ['recover', '--stride', '1'],
   'restore-faults, killed at each change': ['restore-faults', '--stride', '1'],
 }
-
-foreach release : ['0.1.0', '0.2.0']
-  soak_runs += { 'recover a cluster of ' + release: ['recover', '--release', release] }
-endforeach

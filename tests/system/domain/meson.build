@@ -9,7 +9,7 @@ needs = {
 }
 runs = {
   'domain-findings': { 'in': ['integration'], 'waits': 5 },
-  'domain-applications': { 'run': ['domain-applications', '0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0'], 'in': ['upgrade', 'integration'], 'waits': 15 },
+  'domain-applications': { 'in': ['integration'], 'waits': 15 },
   'domain-advice': { 'waits': 20 },
   'domain-replace': {},
   'domain-replace-cases': { 'in': ['integration'] },

@@ -1,4 +1,4 @@
-"""flags.py CRATON ADMIN-CONF [--no-copy]: checks a readable key's flags as client:app, while that client's rights change."""
+"""flags.py CRATON ADMIN-CONF: checks a readable key's flags as client:app, while that client's rights change."""
 import subprocess
 import sys
 from pathlib import Path
@@ -20,8 +20,7 @@ with Module(is_3_2=False) as module:
     session = Session(module)
     keys = [session.create({"object_class": CKO_SECRET_KEY, "key_type": CKK_AES, "token": True, "label": b"readable", "value": bytes(range(16)),
                             "sensitive": False, "extractable": True, "encrypt": True})]
-    if "--no-copy" not in sys.argv:
-        keys.append(session.call_for_key("CopyObject", keys[0], *encode_template({"token": False})))
+    keys.append(session.call_for_key("CopyObject", keys[0], *encode_template({"token": False})))
 
     for rights in ("sign", "use", "all"):
         subprocess.run([sys.argv[1], "-c", sys.argv[2], "slot", "access", "craton", "--add", f"client:app={rights}", "--yes"], check=True)

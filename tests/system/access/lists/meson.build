@@ -3,5 +3,5 @@ test('routine: access command', find_program('command'), suite: ['routine'], env
   depends: access_needs, timeout: 600)
 test('routine: access of local users', find_program('local-users'),
   suite: ['routine', 'integration'], env: paced_env, depends: access_needs, timeout: 600)
-test('routine: access through an upgrade', find_program('upgrade'), args: ['0.4.0'],
+test('routine: access through a restore', find_program('restore'),
   suite: ['routine', 'integration'], env: paced_env, depends: access_needs, timeout: 600)

@@ -120,7 +120,7 @@ WRITE_NOTHING = {
         key destroy, key undelete, key purge,
         client list, client remove, certificate list, certificate revoke, certificate forget, certificate record,
         approve, approver add, approver list, approver remove, approver renew,
-        cluster show, cluster set, cluster verify, cluster purge, cluster upgrade, cluster end-old-logins, cluster choose,
+        cluster show, cluster set, cluster verify, cluster purge, cluster upgrade, cluster choose,
         member list, member admit, member promote, member set, audit, audit head, audit verify, backup verify,
         spare list, spare admit, spare add, spare passed, spare remove""",
     "cratond": "offers, reload, completion, domain create, domain adopt, domain enroll, domain admit, domain renew, domain show",

@@ -4,7 +4,7 @@ foreach part, suites : {
   'recovery': ['integration'],
   'stopped': ['integration'],
   'resident': ['integration'],
-  'libraries': ['upgrade', 'integration'],
+  'inconsistent_key': ['integration'],
   'makers': ['soak'],
 }
   test('damage: token ' + part, find_program('run'), args: part, suite: ['system'] + suites, env: pooled_env,

@@ -15,11 +15,6 @@ foreach name, tiers : seal_cases
     depends: [prime_pool, craton, cratond, craton_pkcs11, spy_token, standin_token], timeout: 600)
 endforeach
 
-foreach version : ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0']
-  test('seals: logins of ' + version, find_program('released-logins'), args: version, suite: ['seals', 'upgrade', 'integration'], timeout: 600,
-    env: ['CRATON_BUILD=' + meson.project_build_root()], depends: [prime_pool, craton, cratond, teller_program])
-endforeach
-
 test('seals: post-quantum tokens', find_program('../../../support/with-token'), args: ['opencryptoki', files('post-quantum')],
   suite: ['seals', 'post-quantum', 'integration'], timeout: 600, depends: [prime_pool, craton, cratond, craton_pkcs11],
   env: ['CRATON_BUILD=' + meson.project_build_root(), 'CRATON_TOKENS=' + meson.project_build_root() / 'tokens'])

@@ -1,13 +1,7 @@
 # The cases of `findings --all`; sourced.
-. "$tests/system/upgrade/released.sh"
-build_released 0.1.0
-trap 'code=$?; "$released/build/craton" dev destroy --dir "$dir/old" >/dev/null 2>&1; (exit $code); finish' EXIT
-"$released/build/craton" dev start --nodes 1 --dir "$dir/old" >/dev/null || fail "the first release does not start"
-options=(-c "$dir/old/craton.conf" --pin-file "$dir/old/slot.pin")
-finds "nodes of 0.1.0" 0 '^ok +member a: .*version 0.1.0, round trip' '^skipped +clock' '^ok +pin'
-collect -c "$dir/old/admin.conf"
-archive_has cluster/status.json '"version":"0.1.0"'
-edit "s|$(address a tls)|unix:$dir/old/a/socket|"
+trap 'code=$?; "$craton" dev destroy --dir "$dir/foreign" >/dev/null 2>&1; (exit $code); finish' EXIT
+must_run "$tests/support/with-prime-pool" "$craton" dev start --nodes 1 --dir "$dir/foreign"
+edit "s|$(address a tls)|unix:$dir/foreign/a/socket|"
 finds "a foreign cluster" 1 '^ERROR +member a: .*belongs to another cluster' '^ok +member b' 'may reach the wrong cluster'
 
 echo 'hang = yes' >"$cluster/b/shim.conf"

@@ -10,7 +10,7 @@ foreach name, command : {
   'false-replies': ['false-claims', 'backup refusal done'],
   'false-heartbeats': ['false-claims', 'heartbeats'],
   'causes': ['causes', ''],
-  'early-upgrade': ['early-upgrade', '0.5.0'],
+  'early-upgrade': ['early-upgrade', '0.6.0'],
 }
   test('routine: ' + name, find_program(command[0]), args: command[1].split(), env: messages_env, timeout: 600,
     suite: name == 'false-index' ? ['routine'] : ['routine', 'integration'], depends: [prime_pool, craton, cratond, craton_kmip, craton_pkcs11])

@@ -12,7 +12,7 @@ echo data >data
 destroy_clusters() {
 	local status=$?
 	[ -z "$silent_pid" ] || kill -CONT "$silent_pid"
-	"${second_craton:-$craton}" dev destroy --dir "$dir/two" >/dev/null 2>&1
+	"$craton" dev destroy --dir "$dir/two" >/dev/null 2>&1
 	cluster=$dir/one
 	(exit $status)
 	finish
