@@ -1,4 +1,5 @@
 /* A node whose directory comes from a release before the previous one. */
+#include "node/daemon/lifecycle.h"
 #include "node/propose.h"
 #include "store/level.h"
 #include "tests/unit/node/asks.h"

@@ -221,7 +221,7 @@ static size_t count_own_users(int code)
 	Craton__Event event = CRATON__EVENT__INIT;
 	struct own_users users;
 	fail_lookups(code);
-	access_add_own_users(&event, LEVEL_KNOWN, &users);
+	access_add_own_users(&event, &users);
 	return event.n_own_users;
 }
 

@@ -152,7 +152,7 @@ struct entry *fake_configuration(uint64_t term, unsigned voters, uint64_t learne
 	for (size_t i = 0; i < c.count; i++)
 		c.nodes[i].voter = c.nodes[i].id != learner;
 	buf_init(&bytes, 1u << 16);
-	CHECK_EQUAL(configuration_encode(&c, &bytes), ERR_OK);
+	assert(configuration_encode(&c, &bytes) == ERR_OK);
 	struct entry *entry = entry_create(term, ENTRY_CONFIGURATION, bytes.data, bytes.size);
 	buf_finish(&bytes);
 	return entry;
@@ -210,7 +210,7 @@ struct fake_world *fake_leader(unsigned voters, uint64_t term, unsigned extra, u
 			struct message vote = { .kind = MESSAGE_VOTE_RESULT, .term = world->driver->raft.current_term + (unsigned)pre_vote };
 			vote.vote_result.granted = true;
 			vote.vote_result.pre_vote = pre_vote;
-			CHECK_EQUAL(fake_receive(world, from, &vote), ERR_OK);
+			assert(fake_receive(world, from, &vote) == ERR_OK);
 		}
 	}
 	assert(driver_leads(world->driver));
@@ -231,7 +231,7 @@ void fake_destroy(struct fake_world *world)
 		world->jobs = job->next;
 		if (world->driver)
 			world->driver->dead = ERR_CLOSED;
-		CHECK_EQUAL(driver_written(world->driver, world->now, job), ERR_OK);
+		(void)driver_written(world->driver, world->now, job); /* its error comes back from driver_settle */
 	}
 	driver_destroy(world->driver);
 	free(world);
@@ -245,7 +245,7 @@ enum err fake_settle(struct fake_world *world)
 enum err fake_receive(struct fake_world *world, uint64_t from, struct message *message)
 {
 	message->from = from;
-	CHECK_EQUAL(driver_receive(world->driver, world->now, message), ERR_OK);
+	(void)driver_receive(world->driver, world->now, message); /* its error comes back from driver_settle */
 	message_release(message);
 	return fake_settle(world);
 }
@@ -303,7 +303,7 @@ enum err fake_written(struct fake_world *world)
 	assert(job);
 	world->jobs = job->next;
 	world->job_count--;
-	CHECK_EQUAL(driver_written(world->driver, world->now, job), ERR_OK);
+	(void)driver_written(world->driver, world->now, job); /* its error comes back from driver_settle */
 	return fake_settle(world);
 }
 
@@ -319,21 +319,21 @@ void fake_pass(struct fake_world *world, int64_t ms)
 {
 	world->now.ms += ms;
 	world->now.wall_ms += ms;
-	CHECK_EQUAL(driver_tick(world->driver, world->now), ERR_OK);
-	CHECK_EQUAL(fake_settle(world), ERR_OK);
+	(void)driver_tick(world->driver, world->now); /* its error comes back from driver_settle */
+	(void)fake_settle(world); /* a test may have planned a failure */
 }
 
 static void acknowledge(struct fake_world *world, uint64_t from)
 {
 	const struct message *append = fake_last(world, MESSAGE_APPEND, from);
 	if (append)
-		CHECK_EQUAL(fake_append_result(world, from, 0, append->append.prev_index + append->append.count), ERR_OK);
+		assert(fake_append_result(world, from, 0, append->append.prev_index + append->append.count) == ERR_OK);
 }
 
 void fake_followers_agree(struct fake_world *world, unsigned voters)
 {
 	for (int round = 0; round < 3; round++) {
-		CHECK_EQUAL(fake_written_all(world), ERR_OK);
+		(void)fake_written_all(world); /* a test may have planned a failure */
 		fake_pass(world, HEARTBEAT_MS);
 		for (uint64_t id = 2; id <= voters; id++)
 			acknowledge(world, id);
@@ -367,7 +367,7 @@ struct fake_world *fake_settled_leader(void)
 struct fake_world *fake_following(uint64_t term)
 {
 	struct fake_world *world = fake_follower(3, term, 0, 1);
-	CHECK_EQUAL(fake_append(world, 2, term, 1, 1, 1, NULL, 0), ERR_OK);
+	assert(fake_append(world, 2, term, 1, 1, 1, NULL, 0) == ERR_OK);
 	fake_forget(world);
 	return world;
 }
@@ -382,7 +382,7 @@ void fake_propose(struct fake_world *world, uint8_t n)
 	struct id id = fake_request(n);
 	enum err err = driver_propose(world->driver, world->now, &id, "data", 4);
 	assert(err == ERR_OK);
-	CHECK_EQUAL(fake_settle(world), ERR_OK);
+	assert(fake_settle(world) == ERR_OK);
 }
 
 bool fake_was_applied(const struct fake_world *world, uint8_t n)

@@ -321,7 +321,7 @@ size_t world_find(struct world *world, uint32_t slot, const char *label, bool wi
 	struct attribute_list wanted = { 0 };
 	Craton__FindReply reply;
 	if (label)
-		CHECK_EQUAL(attribute_list_set(&wanted, CKA_LABEL, label, strlen(label)), ERR_OK);
+		assert(attribute_list_set(&wanted, CKA_LABEL, label, strlen(label)) == ERR_OK);
 	enum err err = directory_find(world->directory, slot, &wanted, with_private, NULL, 0, &reply);
 	assert(err == ERR_OK);
 	size_t count = reply.n_list;
