@@ -237,7 +237,7 @@ static void report_question(struct reporting *reporting, const struct rulings *r
 		add_call(reporting, KIND(NOT_STANDARD), ruling->old_openers,
 		         "the token ignores a part of the parameter, and serves such calls only so "
 		         "that data of an older release opens; see \"Data with an ignored "
-		         "option\" in upgrade.md",
+		         "option\" in CHANGELOG.md",
 		         ruling->id);
 	report_members(reporting, ruling, rulings_find(rulings, way_find_plain(ruling->id)));
 }

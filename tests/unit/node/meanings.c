@@ -511,7 +511,7 @@ static void slot_does_not_encrypt_what_no_member_decrypts(void)
 #define OLD_FORMAT_NOTE \
 	"a: departs from the standard in 1 kind of call (CKM_RSA_PKCS_OAEP): the token ignores a " \
 	"part of the parameter, and serves such calls only so that data of an older release " \
-	"opens; see \"Data with an ignored option\" in upgrade.md\n"
+	"opens; see \"Data with an ignored option\" in CHANGELOG.md\n"
 
 static void ciphertext_of_a_release_opens_although_its_label_was_ignored(void)
 {
