@@ -6,12 +6,12 @@ newest_libraries=$PWD/build/newest
 
 # The headers' links lead to files with old dates, so ninja could miss a new version. A build folder therefore serves one set of versions.
 build_newest() {
+	local -x PATH=$newest_libraries/bin:$PATH PKG_CONFIG_PATH=$newest_libraries/lib/pkgconfig # also for ninja, which may run meson again
 	local versions
-	versions=$(PKG_CONFIG_PATH=$newest_libraries/lib/pkgconfig pkg-config --modversion sqlite3 libcrypto p11-kit-1 libprotobuf-c) || return
+	versions=$(pkg-config --modversion sqlite3 libcrypto p11-kit-1 libprotobuf-c) || return
 	if [[ $(cat $newest_build/versions 2>/dev/null) != "$versions" ]]; then
 		rm -rf $newest_build
-		PATH=$newest_libraries/bin:$PATH PKG_CONFIG_PATH=$newest_libraries/lib/pkgconfig ./scripts/configure $newest_build >"$scratch/setup" ||
-			{ tail -n 20 "$scratch/setup"; return 1; }
+		./scripts/configure $newest_build >"$scratch/setup" || { tail -n 20 "$scratch/setup"; return 1; }
 		echo "$versions" >$newest_build/versions
 	fi
 	with_huge_pages ninja --quiet -C $newest_build -k0
