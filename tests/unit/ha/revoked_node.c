@@ -1,6 +1,7 @@
 /* A revoked node that keeps running: the library and `craton` learn of it from another member, and
  * send it no request. The clock stands still, so the census waits for both members. */
 #include "tools/admin/admin.h"
+#include "common/wire/levels.h"
 #include "common/wire/transport/revoked_keys.h"
 #include "ha/membership.h"
 #include "tests/check.h"
@@ -45,6 +46,7 @@ static enum err answer_request(struct tls_node *node, struct channel *channel,
 	Craton__Reply reply = CRATON__REPLY__INIT;
 	Craton__NodeHealth health = CRATON__NODE_HEALTH__INIT;
 	health.in_contact = true;
+	health.level_known = LEVEL_KNOWN;
 	health.voters = health.voters_connected = 2;
 	hello.health = &health;
 	hello.protocol = 1;

@@ -243,7 +243,11 @@ static void note_index_min(void *toy, struct fake_call *call, const Craton__Requ
 static void use_of_an_older_key_needs_the_index_of_the_login(void)
 {
 	CK_SESSION_HANDLE session = module_start();
-	CK_OBJECT_HANDLE key = make_aes(session, true, "key");
+	CK_BBOOL is_token = CK_TRUE, is_private = CK_FALSE; /* so the handle outlives the login */
+	CK_ATTRIBUTE wanted[] = { { CKA_TOKEN, &is_token, 1 }, { CKA_PRIVATE, &is_private, 1 } };
+	CK_OBJECT_HANDLE key;
+	EXPECT(C_GenerateKey(session, &(CK_MECHANISM){ CKM_AES_KEY_GEN, NULL, 0 }, wanted, 2, &key), CKR_OK);
+
 	pthread_mutex_lock(&module.toy.lock);
 	uint64_t index = module.toy.index += 10;
 	pthread_mutex_unlock(&module.toy.lock);

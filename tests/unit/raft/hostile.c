@@ -45,7 +45,7 @@ static enum err hostile_connect_as(struct hostile *hostile, uint64_t id, struct 
 {
 	hostile->greeter = (struct greeter){
 		.self = id, .tls = as->tls, .secret = as->secret, .age_ms_max = age_ms_max, .payload_max = 1 << 20,
-		.era = first_era, .address = no_address, .access = anybody, .is_remembered = any_incarnation,
+		.level = cluster.level, .era = first_era, .address = no_address, .access = anybody, .is_remembered = any_incarnation,
 	};
 	struct address address = { .host = "127.0.0.1", .port = to->port };
 	int fd;
