@@ -96,6 +96,12 @@ static CK_RV end(struct id *id, int64_t taken_ms, Craton__Fault *fault)
 	body.is_follower = is_follower;
 	body.is_complete = taken_ms != 0;
 	body.taken_ms = taken_ms;
+
+	/* A client reads the index from the head of its file. */
+	struct backup_state state;
+	if (backups_look(house.node->backups, id, &state, &(struct complaint){ "" }) == ERR_OK)
+		body.index = state.index;
+
 	REQUEST(BACKUP_END, backup_end, body);
 	return talk_rv(&talk, &request, fault);
 }

@@ -88,16 +88,6 @@ static void an_application_may_change_its_transport(void)
 	CU_ASSERT_EQUAL(check(&application, &local), ERR_OK);
 }
 
-static void no_two_are_alike(void)
-{
-	struct secret *key = key_of(cluster_bytes, 32);
-	uint8_t one[TICKET_SIZE], two[TICKET_SIZE];
-	ticket_make(key, &application, &user, one);
-	ticket_make(key, &application, &user, two);
-	CU_ASSERT_NOT_EQUAL(memcmp(one, two, sizeof one), 0);
-	secret_destroy(key);
-}
-
 /* The ticket is sealed again after each change, so that only the digest of the name differs. */
 static void whole_digest_of_the_name_is_compared(void)
 {
@@ -116,5 +106,5 @@ static void whole_digest_of_the_name_is_compared(void)
 
 TESTS("node ticket", SAY(another_node_reads_what_this_one_wrote), SAY(a_changed_bit_makes_it_void),
       SAY(another_clusters_is_void), SAY(it_is_no_use_to_another_client),
-      SAY(an_application_may_change_its_transport), SAY(no_two_are_alike),
+      SAY(an_application_may_change_its_transport),
 	SAY(whole_digest_of_the_name_is_compared))

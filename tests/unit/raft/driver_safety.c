@@ -158,8 +158,9 @@ static void only_reports_of_its_own_term_shorten_a_leaders_wait_for_earlier_leas
 /* Commits the entry at index 2, and destroys the world. */
 static void check_stop(struct fake_world *world, struct entry *entry, enum err expected)
 {
-	CHECK_EQUAL(fake_append(world, 2, 2, 1, 1, 2, &entry, 1), ERR_OK);
-	CHECK_EQUAL(fake_written_all(world), ERR_OK);
+	/* Whichever step meets the error, fake_settle repeats it. */
+	(void)fake_append(world, 2, 2, 1, 1, 2, &entry, 1);
+	(void)fake_written_all(world);
 	CU_ASSERT_EQUAL(fake_settle(world), expected);
 	CU_ASSERT_EQUAL(world->applied_index, 1);
 	fake_destroy(world);
