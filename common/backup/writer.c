@@ -11,7 +11,6 @@
 struct backup_writer {
 	int fd;
 	char *name;
-	uint32_t format;
 	EVP_MD_CTX *hash;                /* of all that was written */
 	uint8_t hash_value[SHA256_SIZE]; /* once closed */
 	ZSTD_CCtx *zstd;
@@ -54,7 +53,7 @@ static enum err put_head(struct backup_writer *writer, const Craton__BackupHead 
 	Craton__BackupHead whole = *head;
 	uint8_t hash[SHA256_SIZE];
 	struct buf out;
-	whole.format = writer->format;
+	whole.format = BACKUP_FORMAT;
 	size_t size = craton__backup_head__get_packed_size(&whole);
 	if (size > BACKUP_HEAD_MAX)
 		return complain(complaint, ERR_TOO_BIG,
@@ -79,7 +78,6 @@ enum err backup_writer_begin(int fd, const char *name, const Craton__BackupHead 
 	if (!writer)
 		return ERR_NO_MEMORY;
 	writer->fd = fd;
-	writer->format = head->format == BACKUP_FORMAT_FIRST ? BACKUP_FORMAT_FIRST : BACKUP_FORMAT;
 	writer->name = strdup(name);
 	writer->hash = backup_hash_begin();
 	writer->zstd = ZSTD_createCCtx();
@@ -177,7 +175,7 @@ enum err backup_writer_seal(struct backup_writer *writer, const uint8_t mac[SHA2
 	enum err err = write_all(writer, writer->hash_value, SHA256_SIZE, complaint);
 	if (err == ERR_OK)
 		err = write_all(writer, mac, SHA256_SIZE, complaint);
-	if (err == ERR_OK && writer->format > BACKUP_FORMAT_FIRST)
+	if (err == ERR_OK)
 		err = write_all(writer, checksum, sizeof checksum, complaint);
 	if (err == ERR_OK && fsync(writer->fd) != 0)
 		err = complain(complaint, ERR_IO, "%s can't be flushed to disk: %s", writer->name,

@@ -220,7 +220,6 @@ static enum err write_records(struct backups *backups, struct backup *backup,
 		return err;
 
 	Craton__BackupHead head = *directory_export_head(export);
-	head.format = BACKUP_FORMAT;
 	/* protobuf-c's strings are not const; packing only reads them */
 	head.version = (char *)(uintptr_t)CRATON_VERSION;
 	head.node = (char *)(uintptr_t)node->config->name;
