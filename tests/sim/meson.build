@@ -33,8 +33,6 @@ foreach plan : [
   test('sim: ' + plan[0] + ', further seeds', sim, suite: ['sim', 'soak'], timeout: 900, env: sim_environment, priority: -10,
     args: plan[1] + ['--seed', (plan[2] + 1).to_string(), '--seeds', plan[3].to_string()])
 endforeach
-test('sim: a removed node is still paused when the others agree', sim, suite: ['sim', 'quick'], env: sim_environment,
-  args: ['--nodes', '1', '--seed', '1245394587695', '--seeds', '1'])
 # The same program but for one file of the driver's with a mistake in it, which is linked before the library that has it without. That
 # the mistakes are found is no sanitizer's business.
 foreach mistake, file : get_option('b_sanitize') == 'none' ? {
