@@ -24,7 +24,6 @@ void power_format_path(char path[PATH_MAX], const char *format, ...)
 {
 	va_list arguments;
 	va_start(arguments, format);
-	/* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): it misses va_start */
 	int size = vsnprintf(path, PATH_MAX, format, arguments);
 	va_end(arguments);
 	power_require(size < PATH_MAX, "name", path);
