@@ -1,4 +1,5 @@
 #include "tests/unit/cli/fake_offers.h"
+#include "common/audit/record.h"
 #include "common/base/array.h"
 #include "common/base/path.h"
 #include "common/cryptoki/attribute/attributes.h"
@@ -34,8 +35,10 @@ void fake_offers_set_starting(char member)
 
 void fake_offers_set_too_old(char member)
 {
-	fake_node_set_health(nodes[member - 'a'],
-	                     (struct fake_health){ .level_known = LEVEL_FLOOR - 1 });
+	for (size_t i = 0; i < COUNT(names); i++)
+		if (*names[i] == member)
+			fake_node_set_health(
+				nodes[i], (struct fake_health){ .level_known = LEVEL_FLOOR - 1 });
 }
 
 struct fake_offer *fake_offers_add(const char *members, const char *label, uint16_t key)
@@ -188,6 +191,16 @@ static void list_members(Craton__MemberListReply *list)
 	}
 }
 
+static void describe_empty_trail(Craton__AuditExtents *extents)
+{
+	static const uint8_t hash[SHA256_SIZE];
+	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++) {
+		Craton__AuditExtent *chain = MESSAGE_APPEND(extents, chains);
+		chain->first = 1;
+		wire_set_bytes(&chain->hash, hash, sizeof hash);
+	}
+}
+
 static void fill_reply(const char *name, const Craton__Request *request, Craton__Reply *reply)
 {
 	Craton__Request__BodyCase kind = request->body_case;
@@ -208,8 +221,8 @@ static void fill_reply(const char *name, const Craton__Request *request, Craton_
 		list_members(REPLY_BODY(reply, MEMBER_LIST, member_list));
 	} else if (kind == CRATON__REQUEST__BODY_SLOT_LIST) {
 		list_slots(REPLY_BODY(reply, SLOT_LIST, slot_list));
-	} else if (kind == CRATON__REQUEST__BODY_STATUS) {
-		REPLY_BODY(reply, STATUS, status)->level = LEVEL_KNOWN;
+	} else if (kind == CRATON__REQUEST__BODY_AUDIT_EXTENTS) {
+		describe_empty_trail(REPLY_BODY(reply, AUDIT_EXTENTS, audit_extents));
 	}
 }
 

@@ -441,6 +441,11 @@ static CK_RV get_token_info(CK_SLOT_ID slot, CK_TOKEN_INFO *info)
 	return CKR_OK;
 }
 
+static CK_RV close_session(CK_SESSION_HANDLE)
+{
+	return CKR_OK;
+}
+
 static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify,
                           CK_SESSION_HANDLE *out)
 {
@@ -465,6 +470,7 @@ const CK_FUNCTION_LIST fake_slot_defaults = {
 	.C_GetSlotInfo = get_slot_info,
 	.C_GetTokenInfo = get_token_info,
 	.C_OpenSession = open_session,
+	.C_CloseSession = close_session,
 	.C_Login = log_in,
 	.C_CreateObject = create_object,
 	.C_CopyObject = copy_object,

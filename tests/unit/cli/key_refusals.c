@@ -184,7 +184,7 @@ static void escrow_file_is_removed_only_if_its_key_is_certainly_not_stored(void)
 	fake_slot->storing_refusal = CKR_TOKEN_WRITE_PROTECTED;
 	check_refusal(words, "refuses software keys");
 	fake_slot->storing_refusal = CKR_ATTRIBUTE_TYPE_INVALID;
-	check_refusal(words, "cannot store a key's period yet");
+	check_refusal(words, "the key cannot be stored");
 	CU_ASSERT_STRING_EQUAL(runner_list("*.escrow"), "");
 
 	/* The cluster may have stored a key whose reply was lost. */
@@ -202,9 +202,6 @@ static void refused_generation_is_explained(void)
 	fake_slot->changes_until_failure = 1;
 	check_refusal("key create master --escrow recipient", "which escrow needs");
 	check_refusal("key create master --type ed25519", "node_generated");
-
-	fake_slot->change_refusal = CKR_ATTRIBUTE_TYPE_INVALID;
-	check_refusal("key create master --rotate-after 1d", "cannot store a key's period yet");
 
 	fake_slot->changes_until_failure = 0;
 	runner_check("key create master --rotate-after 1d", 0, "created");
@@ -258,8 +255,6 @@ static void period_that_is_not_stored_is_an_error(void)
 
 	fake_slot->changes_until_failure = 1;
 	check_refusal(words, "cannot be set");
-	fake_slot->change_refusal = CKR_ATTRIBUTE_TYPE_INVALID;
-	check_refusal(words, "cannot store a key's period yet");
 
 	fake_slot->changes_until_failure = 0;
 	runner_check(words, 0, "");

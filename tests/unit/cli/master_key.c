@@ -59,13 +59,26 @@ static CK_RV wrap_only_with_sha256(CK_SESSION_HANDLE session, CK_MECHANISM *mech
 	               : CKR_MECHANISM_PARAM_INVALID;
 }
 
+static CK_RV accept_record(CK_SESSION_HANDLE, CK_OBJECT_HANDLE, const char *)
+{
+	return CKR_OK;
+}
+
+static CK_RV report_no_exposure(CK_SESSION_HANDLE, CK_ULONG *exposure)
+{
+	*exposure = CK_CRATON_EXPOSURE_NONE;
+	return CKR_OK;
+}
+
 static void escrow_file_names_sha256_if_the_token_refuses_sha1(void)
 {
 	static CK_FUNCTION_LIST token = { .C_CreateObject = accept_object,
 		                          .C_DestroyObject = accept_destruction,
 		                          .C_WrapKey = wrap_only_with_sha256 };
 	static struct escrow escrow = { .folder = "/tmp/craton-escrow-XXXXXX" };
-	static const struct key_session session = { .p11 = &token };
+	static const struct craton_functions craton = { .record_export = accept_record,
+		                                        .get_exposure = report_no_exposure };
+	static const struct key_session session = { .p11 = &token, .craton = &craton };
 	struct escrow_file file = { .hash = "" };
 	struct key_id id = version_id_create(1);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(escrow.folder));

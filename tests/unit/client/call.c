@@ -71,10 +71,10 @@ static void unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade(void)
 	CU_ASSERT_TRUE(admin.codes.is_unknown_request);
 }
 
-static void other_refusal_is_final(void)
+static void other_refusal_is_reported_as_the_first_node_gives_it(void)
 {
 	CHECK_EQUAL(send_unlock((struct refusal){ .text = "no such setting" },
-	                        (struct refusal){ .text = NULL }),
+	                        (struct refusal){ .text = "another text" }),
 	            ERR_REFUSED);
 	CU_ASSERT_STRING_EQUAL(complaint.text, "a: no such setting");
 }
@@ -90,4 +90,5 @@ static void only_the_last_member_is_asked_to_wait_for_a_majority(void)
 
 TESTS_WITH("client call", set_up, tear_down,
            SAY(unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade),
-           SAY(other_refusal_is_final), SAY(only_the_last_member_is_asked_to_wait_for_a_majority))
+           SAY(other_refusal_is_reported_as_the_first_node_gives_it),
+           SAY(only_the_last_member_is_asked_to_wait_for_a_majority))

@@ -130,7 +130,6 @@ static void check_fault(Craton__Fault fault, int status, const char *words)
 
 static void settings_stay_if_the_node_does_not_list_its_offers(void)
 {
-	check_fault(CRATON__FAULT__FAULT_MALFORMED, EX_CONFIG, "a release without resident keys");
 	check_fault(CRATON__FAULT__FAULT_REFUSED, EX_CONFIG, "run this command as root");
 	check_fault(CRATON__FAULT__FAULT_NO_MAJORITY, EX_TEMPFAIL, "cannot answer now");
 }
