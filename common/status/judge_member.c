@@ -137,7 +137,7 @@ static void judge_state(const struct judging *judging, const struct view_member 
 
 static const char *describe_minority(const Craton__Status *status)
 {
-	if (!status || status->is_witness || status->is_partial)
+	if (!status || status->is_witness || status->is_partial || status_awaits_floor(status))
 		return "";
 	if (status_has_setting(status, "minority", "refuse") ||
 	    status_has_setting(status, "reads", "linearizable"))
