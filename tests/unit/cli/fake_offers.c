@@ -255,9 +255,11 @@ void fake_offers_start(void)
 		struct path socket = path_format("%s/%s", getenv("HOME"), names[i]);
 		nodes[i] = fake_node_start(names[i], socket.text, answer_request, names[i]);
 
+		/* Only c is listed under its own name, which a member that is too old needs. */
+		struct path name = i ? path_format("local%zu", i) : path_format("%s", names[i]);
 		size_t used = strlen(text);
-		snprintf(text + used, sizeof text - used,
-		         "[member local%zu]\naddress = unix:%.64s\n", i, socket.text);
+		snprintf(text + used, sizeof text - used, "[member %.16s]\naddress = unix:%.64s\n",
+		         name.text, socket.text);
 	}
 
 	runner_write("conf", text);

@@ -254,8 +254,8 @@ static void copy_with_another_value_is_destroyed_or_reported(void)
 	fake_slot_functions.C_CreateObject = create_with_other_value;
 	check_refused_move("--all", "the copy differs in CKA_VALUE");
 
-	/* The trial takes two changes, and the stored copy the third. */
-	fake_slot->changes_until_failure = 4;
+	/* The stored copy takes one change, and its destruction fails. */
+	fake_slot->changes_until_failure = 2;
 	check_move("--all", 1, "do not use the copy");
 }
 
