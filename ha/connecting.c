@@ -200,6 +200,11 @@ static enum err receive_hello(struct node_member *node, struct member_connection
 		report_obstacle(node, &connection->endpoint->address,
 		                "a member reports that its certificate is revoked");
 		err = ERR_REFUSED;
+	} else if (err == ERR_OK && !out->reply->hello->knows_pkcs11_3_2) {
+		/* Such a node would store an imported CKA_SEED in the clear. */
+		report_obstacle(node, &connection->endpoint->address,
+		                "its cratond is too old for this library, and must be upgraded");
+		err = ERR_REFUSED;
 	} else if (err == ERR_OK) {
 		atomic_store(&node->has_obstacle, false);
 		err = check_name(node, out->reply->hello);

@@ -78,7 +78,7 @@ const char *node_explain_floor(struct node *node)
 		return "waits for a majority of the cluster's nodes; start them";
 	return "has the data of a release before " RELEASE_FLOOR
 	       ", and waits for a majority of upgraded "
-	       "nodes; upgrade all nodes to " CRATON_VERSION ", and start them";
+	       "nodes; upgrade all nodes, and start them";
 }
 
 void node_set_token(struct node *node, enum node_state state, const char *why)

@@ -310,6 +310,10 @@ RULE(FINDING_SO_PINS_HELD_BACK, "so_pins_held_back", WARNING, 0,
 RULE(FINDING_NONE_SERVES, "no_member_serves", CRITICAL, TRAIT_FAILS | TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"no reachable node serves applications",
 	"bring back any one of the nodes$1")
+RULE(FINDING_ONLY_OLD_MAY_SERVE, "no_member_serves", CRITICAL, TRAIT_FAILS | TRAIT_CLAUSE,
+	"no upgraded node serves applications, and this craton cannot tell whether the older ones "
+	"do",
+	"ask them with the craton of their release, or upgrade them all; see upgrade.md")
 RULE(FINDING_LAST_TOKEN, "last_token", WARNING, TRAIT_CLAUSE,
 	"one more token failure stops all keys: 1 of $1 tokens works, and a witness has none",
 	"bring back a missing token, or run `craton member replace NAME`, before you stop the node "

@@ -44,9 +44,15 @@ static void judge_service(const struct judging *judging)
 {
 	const struct cluster_view *view = judging->view;
 	size_t serving = 0, needed = view->voters / 2 + 1;
-	for (size_t i = 0; i < view->count; i++)
+	bool has_old_member = false;
+	for (size_t i = 0; i < view->count; i++) {
 		serving += view_may_serve(&view->members[i]);
-	if (!serving)
+		has_old_member |= view->members[i].answer.is_too_old;
+	}
+
+	if (!serving && has_old_member)
+		judge_report(judging, FINDING_ONLY_OLD_MAY_SERVE, CLUSTER, NO_DETAILS);
+	else if (!serving)
 		judge_report(judging, FINDING_NONE_SERVES, CLUSTER,
 		             DETAILS(view->witnesses ? " that have a token" : ""));
 	else

@@ -32,7 +32,7 @@ static bool hello_body(struct node *node, Craton__Reply *reply)
 	body->protocol = PROTOCOL;
 	body->node = strdup(node->config->name);
 	body->era = directory_era(node->directory);
-	body->knows_pkcs11_3_2 = true; /* only for libraries of 0.6.0 */
+	body->knows_pkcs11_3_2 = true;
 	if (directory_cluster_id(node->directory, &cluster))
 		wire_set_bytes(&body->cluster, cluster.bytes, ID_SIZE);
 	return body->node != NULL;

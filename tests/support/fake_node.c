@@ -95,6 +95,7 @@ static uint8_t cluster[16] = "fake", foreign_cluster[16] = "foreign";
 static void greet(struct fake_node *node, Craton__Reply *reply, Craton__HelloReply *hello)
 {
 	hello->protocol = 1;
+	hello->knows_pkcs11_3_2 = true;
 	hello->node = (char *)(uintptr_t)node->name;
 	hello->cluster = (ProtobufCBinaryData){ sizeof cluster, cluster };
 	if (atomic_load(&node->is_foreign))

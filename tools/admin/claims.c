@@ -12,7 +12,8 @@ enum err claim_check_release(const Craton__Reply *welcome, struct complaint *com
 		return ERR_OK;
 
 	return complain(complaint, ERR_CLOSED,
-	                "its cratond%s%.32s is too old for this craton, and must be upgraded",
+	                "its cratond%s%.32s is too old for this craton, and must be upgraded. "
+	                "Until then, use the craton of that release",
 	                health ? " " : "", health ? health->version : "");
 }
 

@@ -25,10 +25,10 @@ static void warn_if_below_floor(const struct node_config *config)
 	if (level_read_folder(config->state_folder, &level) == ERR_OK && level < LEVEL_FLOOR)
 		fprintf(stderr,
 		        "cratond: warning: %s has the formats of a release before " RELEASE_FLOOR
-		        ", so this node serves only "
-		        "once a majority is upgraded, and cannot go back to that release then. "
-		        "Take a backup, stop all nodes, "
-		        "upgrade them together, and start them\n",
+		        ". Once this node starts beside a majority of " RELEASE_FLOOR
+		        " or later, no node can go back to that release. "
+		        "If the other nodes still run it, take a backup, stop all nodes, and "
+		        "upgrade them together (upgrade.md)\n",
 		        config->state_folder);
 }
 

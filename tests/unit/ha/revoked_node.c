@@ -29,7 +29,7 @@ struct tls_node {
 		int fd;
 	} connections[CONNECTIONS_MAX];
 	size_t count;
-	atomic_bool tells_revocation;
+	atomic_bool tells_revocation, is_too_old;
 	atomic_uint requests; /* without Hello */
 };
 
@@ -51,6 +51,7 @@ static enum err answer_request(struct tls_node *node, struct channel *channel,
 	health.voters = health.voters_connected = 2;
 	hello.health = &health;
 	hello.protocol = 1;
+	hello.knows_pkcs11_3_2 = !node->is_too_old;
 	hello.node = node->name;
 	hello.cluster = (ProtobufCBinaryData){ sizeof cluster, cluster };
 	if (request->body_case == CRATON__REQUEST__BODY_HELLO) {
@@ -183,6 +184,19 @@ static void new_library_sends_no_request_to_a_revoked_node(void)
 	close_cluster(&admin);
 }
 
+static void library_sends_no_request_to_a_node_that_would_store_a_seed_in_the_clear(void)
+{
+	struct admin admin;
+	open_cluster(&admin);
+	revoked.is_too_old = true;
+	struct group *group = group_create_configured(&admin.config, admin.tls, false);
+	call_often(group);
+	CU_ASSERT_EQUAL(revoked.requests, 0);
+	group_destroy(group);
+	revoked.is_too_old = false;
+	close_cluster(&admin);
+}
+
 static void running_library_leaves_its_connections_to_a_revoked_node(void)
 {
 	struct admin admin;
@@ -247,5 +261,6 @@ static void one_survivor_can_report_two_running_nodes(void)
 
 TESTS("ha: revoked node", SAY(one_survivor_can_report_two_running_nodes),
       SAY(new_library_sends_no_request_to_a_revoked_node),
+      SAY(library_sends_no_request_to_a_node_that_would_store_a_seed_in_the_clear),
       SAY(running_library_leaves_its_connections_to_a_revoked_node),
       SAY(craton_sends_no_request_to_a_revoked_node))

@@ -239,6 +239,7 @@ static void *say_half_a_word(void *argument)
 	if (fd < 0 || channel_accept(fd, NULL, deadline_in(PATIENCE_MS), &channel) != ERR_OK)
 		return NULL;
 	hello.protocol = 1;
+	hello.knows_pkcs11_3_2 = true;
 	hello.node = (char *)(uintptr_t)"slow";
 	reply.body_case = CRATON__REPLY__BODY_HELLO;
 	reply.hello = &hello;

@@ -427,6 +427,19 @@ static void records_show_invited_and_removed_members(void)
 	CHECK_PAGE("");
 }
 
+static void cluster_of_older_nodes_is_not_called_down(void)
+{
+	cluster_reset(3);
+	for (size_t i = 0; i < 3; i++)
+		cluster_stop(i);
+	a->answer.is_too_old = true;
+
+	size_t counts[FINDING_ID_COUNT];
+	status_count_findings(cluster_view_listed(3), counts);
+	CHECK_EQUAL(counts[FINDING_ONLY_OLD_MAY_SERVE], 1);
+	CHECK_EQUAL(counts[FINDING_NONE_SERVES], 0);
+}
+
 static void member_that_is_too_old_or_refuses_is_shown_with_its_reason(void)
 {
 	for (int is_too_old = 0; is_too_old < 2; is_too_old++) {
@@ -791,7 +804,7 @@ TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_p
       SAY(majority_of_hung_disks_is_no_majority), SAY(client_learns_of_a_majority_of_hung_disks),
       SAY(isolated_member_that_hears_the_leader_is_not_sent_to_its_clock),
       SAY(last_failing_token_is_critical), SAY(outsiders_do_not_speak_for_the_cluster),
-      SAY(records_show_invited_and_removed_members),
+      SAY(records_show_invited_and_removed_members), SAY(cluster_of_older_nodes_is_not_called_down),
       SAY(member_that_is_too_old_or_refuses_is_shown_with_its_reason),
       SAY(node_with_old_data_says_why_it_waits_and_gives_no_facts),
       SAY(outdated_library_of_any_member_is_named_once), SAY(client_sees_redundancy_from_numbers),
