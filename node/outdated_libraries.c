@@ -1,4 +1,5 @@
 #include "node/outdated_libraries.h"
+#include "common/wire/levels.h"
 #include "common/wire/transport/identity.h"
 #include "node/message.h"
 #include <pthread.h>
@@ -7,7 +8,6 @@
 #include <string.h>
 
 #define LIBRARY_PROGRAM "libcraton-pkcs11"
-#define PREVIOUS_RELEASE "0.6.0"
 
 struct outdated_library {
 	struct outdated_library *next;
@@ -20,7 +20,7 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static bool is_outdated_library(const Craton__Hello *hello)
 {
 	return strncmp(hello->program, LIBRARY_PROGRAM, strlen(LIBRARY_PROGRAM)) == 0 &&
-	       strverscmp(hello->version, PREVIOUS_RELEASE) < 0;
+	       strverscmp(hello->version, RELEASE_FLOOR) < 0;
 }
 
 struct outdated_library *outdated_libraries_connect(struct outdated_libraries *list,

@@ -139,8 +139,6 @@ static const char *describe_minority(const Craton__Status *status)
 {
 	if (!status || status->is_witness || status->is_partial || status_awaits_floor(status))
 		return "";
-	if (status->level < LEVEL_FLOOR)
-		return ". It serves nothing until then";
 	if (status_has_setting(status, "minority", "refuse") ||
 	    status_has_setting(status, "reads", "linearizable"))
 		return ". It refuses to use keys";
