@@ -47,6 +47,20 @@ static void require(bool holds)
 		abort();
 }
 
+/* Finds a function in the OpenSSL that this library and SoftHSM use. RTLD_NEXT could find it in
+ * another version that the program has loaded. */
+static void *find_original(const char *name)
+{
+	Dl_info about;
+	require(dladdr((void *)BN_new, &about));
+	void *library = dlopen(about.dli_fname, RTLD_LAZY | RTLD_NOLOAD);
+	require(library);
+
+	void *function = dlsym(library, name);
+	dlclose(library);
+	return function;
+}
+
 /* A prime is stored as the target of a symbolic link, which appears whole or not at all. */
 static BIGNUM *get_prime(int bits, long place)
 {
@@ -102,7 +116,7 @@ __attribute__((visibility("default"))) int RSA_generate_key_ex(RSA *rsa, int bit
 	                 BN_is_word(e, RSA_F4);
 	long low = is_pooled ? take_key_number(bits) : -1, high = 1;
 	if (low < 0)
-		return ((typeof(RSA_generate_key_ex) *)dlsym(RTLD_NEXT, "RSA_generate_key_ex"))(
+		return ((typeof(RSA_generate_key_ex) *)find_original("RSA_generate_key_ex"))(
 			rsa, bits, e, cb);
 	while (low >= high) /* keys 0, 1, 2, 3 … have the primes (0, 1), (0, 2), (1, 2), (0, 3) … */
 		low -= high++;
@@ -114,8 +128,8 @@ __attribute__((visibility("default"))) int DH_generate_parameters_ex(DH *dh, int
                                                                      int generator, BN_GENCB *cb)
 {
 	if (!pools_slow_calls || bits != SURVEY_GROUP_BITS || generator != DH_GENERATOR_2) {
-		typeof(DH_generate_parameters_ex) *generate = dlsym(RTLD_NEXT,
-		                                                    "DH_generate_parameters_ex");
+		typeof(DH_generate_parameters_ex) *generate =
+			find_original("DH_generate_parameters_ex");
 		return generate(dh, bits, generator, cb);
 	}
 
