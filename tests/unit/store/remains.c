@@ -126,11 +126,10 @@ static void check_wipe_at_start(size_t size)
 	restart();
 	CU_ASSERT_STRING_EQUAL(world_digest(&world).text, digest.text);
 	CHECK_EQUAL(query_number(sum_places), places);
-	create_object(OBJECT_COUNT + 1, size);
-	world_close(&world);
 	CU_ASSERT_FALSE(file_has_object(DIRECTORY_FILE, DESTROYED));
 
-	restart();
+	create_object(OBJECT_COUNT + 1, size);
+	world_reopen(&world);
 	CHECK_EQUAL(rewrites, 1);
 	world_end(&world);
 }
