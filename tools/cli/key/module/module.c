@@ -57,10 +57,11 @@ enum err key_module_load(const char *given, const struct module_settings *settin
 	*craton = key_slot_find_interface(library.file);
 	if (!*craton) {
 		functions->C_Finalize(NULL);
-		return complain(
-			complaint, ERR_CONFIG,
-			"%s is too old for this craton; upgrade it, or name another with --module",
-			path);
+		return complain(complaint, ERR_CONFIG,
+		                "%s is too old for this craton, or is a proxy that hides Craton's "
+		                "own functions; upgrade it, or name " LIBRARY_NAME
+		                " itself with --module",
+		                path);
 	}
 	*out = functions;
 	return ERR_OK;
