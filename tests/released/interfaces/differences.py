@@ -10,5 +10,6 @@ DIFFERENCES = [
     Difference(r"cratond.conf \[token\] check_results", 'has the default "no"', 'has the default "yes"', "set `check_results = no` under `[token]`",
                "A wrong result of a token must not reach an application. A written value means what it meant."),
     Difference("craton cluster end-old-logins (--help|--json .*)", "exits with 0", "exits with 2", "end-old-logins", OLD_TICKETS),
+    Difference("craton cluster end-old-logins --json .*", "field old-tickets is a string", None, "end-old-logins", OLD_TICKETS),
     Difference(".*status.*", "field accepts_old_tickets is a boolean", None, "accepts_old_tickets", OLD_TICKETS),
 ]

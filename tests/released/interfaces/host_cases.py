@@ -1,5 +1,6 @@
 """Cases of cratond, and of the commands of craton that work with it, on hosts with settings written by hand. cluster_cases.py has the conventions."""
 import contextlib
+import json
 import os
 import re
 import resource
@@ -82,12 +83,12 @@ def run_domain(w):
     w.succeed(f"cratond -c x.conf domain create {SO_PIN}")
     w.fail(f"cratond -c x.conf domain create {SO_PIN}", "again")
     w.succeed("cratond -c x.conf domain show")
-    w.succeed(f"cratond -c x.conf domain show {SO_PIN}")
+    w.names["x_domain"] = json.loads(w.succeed(f"cratond -c x.conf domain show --json {SO_PIN}"))["domain"]
     w.fail(f"cratond -c x.conf domain admit {SO_PIN}", "no request")
     w.write("garbage", "-----BEGIN CRATON ENROLMENT REQUEST-----\nAAAA\n-----END CRATON ENROLMENT REQUEST-----\n")
     with open(w.folder + "/garbage") as garbage:
         w.fail(f"cratond -c x.conf domain admit {SO_PIN}", "damaged request", stdin=garbage)
-    carry_keys(w, f"cratond -c y.conf domain enroll {SO_PIN}", f"cratond -c x.conf domain admit {SO_PIN}")
+    carry_keys(w, f"cratond -c y.conf domain enroll {SO_PIN}", f"cratond -c x.conf domain admit --domain {{x_domain}} {SO_PIN}")
     w.fail(f"cratond -c y.conf domain enroll {SO_PIN}", "again")
     make_host(w, "z")
     w.succeed("cratond -c z.conf domain create --json", "CRATON_SO_PIN", env={"CRATON_SO_PIN": w.read("dev/a/token.so-pin").strip()})
@@ -156,7 +157,7 @@ def run_tokens(w):
     w.succeed("cratond -c plain.conf domain renew --level user --json")
     for half in ("privkey", "pubkey"):
         call_token(w, "y", f"--delete-object --type {half} --label 'craton domain pair'")
-    w.succeed(f"cratond -c y.conf domain renew {SO_PIN}")
+    w.succeed(f"cratond -c y.conf domain renew --domain {{x_domain}} {SO_PIN}")
     w.fail("cratond -c adopted.conf domain adopt", "no keys")
     for label, kind in (("closed", "AES:32 --usage-wrap"), ("open", "AES:32 --usage-wrap"), ("mac", "GENERIC:32 --usage-sign")):
         call_token(w, "adopted", f"--keygen --sensitive --private --label craton-adopted-{label} --key-type {kind}")

@@ -96,11 +96,10 @@ def run_import(w):
 
     w.names["fingerprint"] = read_fingerprint(w, "vault/server.pem")
     copy = "craton-kmip import --from 127.0.0.1:{vault_port} --certificate vault/clients/db.pem --key vault/clients/db.key --json --conf heir/kmip.conf"
-    w.succeed(copy + " --keys closed --authority vault/server.pem --server-name localhost --old-tls --timeout 60s --dry-run")
+    w.succeed(copy + " --keys closed --authority vault/server.pem --server-name localhost --old-tls --timeout 60s --skip-destroyed --dry-run")
     w.fail(copy + " --keys closed --authority escrow.pem")
     w.succeed(copy + " --keys closed --fingerprint {fingerprint} --count 1 --group later --force --passphrase-file passphrase "
               "--username db --password-file passphrase --yes")
-    w.succeed(copy + " --keys closed --fingerprint {fingerprint} --skip-destroyed --dry-run")
     w.fail(copy + " --keys closed --fingerprint {fingerprint} none")
     stop_node(server, "after an import")
     w.succeed(f"craton audit --kmip-client db {ADMIN}")
