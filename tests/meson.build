@@ -10,7 +10,7 @@ inih = dependency('inih')
 
 
 # README.md says what each folder is for. A folder comes after those whose programs it uses.
-foreach folder : ['support', 'fault', 'unit', 'sim', 'fuzz', 'conformance', 'released', 'system',
+foreach folder : ['support', 'fault', 'unit', 'sim', 'fuzz', 'released', 'conformance', 'system',
                   'fault/access', 'fault/damage', 'fault/keys', 'fault/power', 'interop', 'package', 'sources', 'mistakes']
   subdir(folder)
 endforeach

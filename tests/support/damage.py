@@ -114,14 +114,12 @@ class DamageCluster(DevCluster):
 
 
 @contextlib.contextmanager
-def start_cluster(*options, settings="", programs=None):
-    """A running cluster of $CRATON_BUILD in a temporary folder. `options` go to `craton dev start`, and `settings` into each cratond.conf.
-    `programs` is the build folder of another release."""
-    build = BUILD
+def start_cluster(*options, settings=""):
+    """A running cluster of $CRATON_BUILD in a temporary folder. `options` go to `craton dev start`, and `settings` into each cratond.conf."""
     with tempfile.TemporaryDirectory() as folder:
-        cluster = DamageCluster(f"{folder}/c", programs or build)
+        cluster = DamageCluster(f"{folder}/c", BUILD)
         try:
-            cluster.dev("start", "--module", f"{build}/tests/fault/fault-token.so", *options, wrapper=[WITH_PRIME_POOL])
+            cluster.dev("start", "--module", f"{BUILD}/tests/fault/fault-token.so", *options, wrapper=[WITH_PRIME_POOL])
             if settings:
                 names = [node["name"] for node in cluster.list_nodes()]
                 cluster.dev("stop")

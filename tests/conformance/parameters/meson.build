@@ -13,5 +13,5 @@ foreach part, suites : {
   'release': ['upgrade', 'integration'],
 }
   test('parameters: ' + part, find_program('run'), args: part, suite: ['system'] + suites, env: pooled_env,
-    depends: [prime_pool, craton, cratond, craton_pkcs11, standin_token], timeout: 600)
+    depends: [prime_pool, craton, cratond, craton_pkcs11, standin_token, port_map], timeout: 600)
 endforeach

@@ -5,7 +5,7 @@ needs = {
   'kinds-differ': standin_token,
   'memory': [bench, teller_program],
   'members-differ': [bench, craton_load, fault_token],
-  'one-answer': [teller_program, standin_token],
+  'one-answer': [teller_program, standin_token, port_map],
   'alone': [standin_token, standin_kinds],
   'cluster': [standin_token, standin_kinds],
   'first-try': standin_token,
@@ -30,7 +30,7 @@ runs = {
   'memory': { 'waits': 10 },
   'memory, in every way': { 'run': ['memory', '--all'], 'in': ['integration'], 'waits': 60 },
   'nss-member': { 'in': ['integration'], 'waits': 20 },
-  'one-answer': { 'in': ['upgrade', 'integration'], 'waits': 15 }, # upgrades from 0.2.0
+  'one-answer': { 'in': ['upgrade', 'integration'], 'waits': 15 },
   'seven commands on cloudhsm': { 'run': ['seven-commands', 'cloudhsm'], 'in': ['integration'] },
   'first-try': { 'run': ['first-try'], 'in': ['integration'] },
 }

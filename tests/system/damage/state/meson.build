@@ -12,5 +12,5 @@ foreach part, suites : {
   'older_snapshot': ['upgrade', 'integration'],
 }
   test('state: ' + part, find_program('run'), args: part, suite: ['system', 'damage', 'sqlite'] + suites, env: pooled_env,
-    depends: [prime_pool, craton, cratond, craton_pkcs11, fault_token], timeout: 600)
+    depends: [prime_pool, craton, cratond, craton_pkcs11, fault_token, port_map], timeout: 600)
 endforeach

@@ -4,15 +4,13 @@ import glob
 import hashlib
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
-from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../support"))
 import cryptoki as ck  # noqa: E402
-from clusters import BUILD, WITH_PRIME_POOL, DevCluster, must, read, reserve_port, run, write  # noqa: E402
+from clusters import BUILD, WITH_PRIME_POOL, DevCluster, must, run, write  # noqa: E402
 from resident import SOFTHSM, OwnerToken  # noqa: E402
 
 CRATOND = f"{BUILD}/cratond"
@@ -41,17 +39,6 @@ class Cluster(DevCluster):
 
     def save(self):
         self.admin("backup", "save", self.backup)
-
-    def save_with_other_ports(self):
-        """Starts a cluster of tests/released, whose own ports may be taken, and saves a backup."""
-        holders = {port: reserve_port() for port in re.findall(r"_port = (\d+)", read(f"{self.folder}/dev.conf"))}
-        ports = " ".join(f"{port}={holder.getsockname()[1]}" for port, holder in holders.items())
-        with mock.patch.dict(os.environ, CRATON_PORT_MAP=ports, LD_PRELOAD=f"{BUILD}/tests/released/libport-map.so"):
-            try:
-                self.dev("start")
-                self.save()
-            finally:
-                self.dev("stop")
 
 
 class Spare:

@@ -2,9 +2,9 @@
 foreach name, about : {
   'two applications': ['applications', [], []],
   'archives': ['archives', [], ['integration']],
-  'archive of 0.3.0': ['released', ['0.3.0'], ['integration']],
-  'archive of 0.4.0': ['released', ['0.4.0'], ['integration']],
-  'archive of 0.5.0': ['released', ['0.5.0'], ['integration']],
+  'archive of 0.3.0': ['released', ['3'], ['integration']],
+  'archive of 0.4.0': ['released', ['4'], ['integration']],
+  'archive of 0.5.0': ['released', ['5'], ['integration']],
   'new files': ['new-files', [], ['integration']],
   'listed clients': ['listed', [], ['integration']],
   'locked key': ['locked-key', [], ['integration']],
