@@ -102,6 +102,7 @@ EXPORTED int execve(const char *path, char *const arguments[], char *const envir
 	char program[PATH_MAX] = "";
 	bool is_own = strcmp(path, "/proc/self/exe") == 0 &&
 	              readlink(path, program, sizeof program - 1) > 0;
+	/* NOLINTNEXTLINE(clang-analyzer-optin.taint.GenericTaint): the program is this one */
 	return execvpe(is_own ? program : path, arguments, environment);
 }
 

@@ -42,7 +42,7 @@ enum err question_answers_set(struct question_answers *answers,
 {
 	size_t index = array_find_key(answers->list, answers->count, sizeof *answers->list,
 	                              answer->id);
-	if (index == answers->count || answers->list[index].id != answer->id) {
+	if (index >= answers->count || answers->list[index].id != answer->id) {
 		if (answers->count == QUESTION_ANSWERS_MAX ||
 		    !ARRAY_RESERVE(answers->list, answers->count + 1))
 			return ERR_NO_MEMORY;

@@ -177,7 +177,9 @@ static void archive_is_private_and_lacks_secrets_that_were_noted_later(void)
 	CHECK_EQUAL(archive_write(&archive, "debug.tar", NULL), ERR_OK);
 	CHECK_EQUAL(runner_read_mode("debug.tar"), 0600);
 	FILE *in = fopen("debug.tar", "re");
-	CU_ASSERT_TRUE(in && fread(tar, 1, sizeof tar - 1, in) > 512 && fclose(in) == 0);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(in);
+	CU_ASSERT_TRUE(fread(tar, 1, sizeof tar - 1, in) > 512);
+	fclose(in);
 	CU_ASSERT_STRING_EQUAL(tar + 512, "label [removed] \\x1b[2J");
 	archive_finish(&archive);
 	runner_leave_folder();

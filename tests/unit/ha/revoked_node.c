@@ -4,7 +4,6 @@
 #include "common/wire/levels.h"
 #include "common/wire/transport/revoked_keys.h"
 #include "ha/membership.h"
-#include "common/wire/levels.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include "tests/support/reserved_port.h"

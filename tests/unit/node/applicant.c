@@ -44,7 +44,7 @@ static void *answer_calls(void *unused)
 
 static struct address reserve_address(void)
 {
-	return (struct address){ .host = "127.0.0.1", .port = (uint16_t)reserve_port() };
+	return (struct address){ .host = "127.0.0.1", .port = reserve_port() };
 }
 
 static void start_host(void)

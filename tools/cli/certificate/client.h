@@ -75,6 +75,6 @@ struct client_row {
 
 /*
  * Merges `facts` into one row for each client, sorted by name and including removed clients. It
- * does no I/O. The caller frees `*rows`. Returns false if memory runs out.
+ * does no I/O. The caller frees `*out`. Returns false if memory runs out.
  */
-bool client_rows_merge(const struct client_facts *facts, struct client_row **rows, size_t *count);
+bool client_rows_merge(const struct client_facts *facts, struct client_row **out, size_t *count);
