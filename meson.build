@@ -98,7 +98,8 @@ craton_kmip = executable('craton-kmip', 'tools/kmip/main.c', dependencies: kmip_
 # functions (Bsymbolic), whatever else in the process has the same names.
 pkcs11_link_args = ['-Wl,--version-script=' + meson.project_source_root() / 'pkcs11/craton-pkcs11.map', '-Wl,-Bsymbolic-functions', '-Wl,-z,nodelete']
 # pkcs11/allocator.c
-foreach function : ['strdup', 'strndup', 'reallocarray', 'asprintf', '__asprintf_chk', 'protobuf_c_message_unpack', 'protobuf_c_message_free_unpacked']
+foreach function : ['strdup', 'strndup', 'reallocarray', 'asprintf', '__asprintf_chk', '__vasprintf_chk',
+  'protobuf_c_message_unpack', 'protobuf_c_message_free_unpacked']
   pkcs11_link_args += '-Wl,--wrap=' + function
 endforeach
 craton_pkcs11 = shared_library('craton-pkcs11', link_whole: pkcs11_lib, dependencies: [pkcs11_operation_dep], name_prefix: 'lib',

@@ -18,6 +18,8 @@ void *__wrap_reallocarray(void *array, size_t count, size_t element_size);
 int __wrap_asprintf(char **out, const char *format, ...) __attribute__((format(printf, 2, 3)));
 int __wrap___asprintf_chk(char **out, int level, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
+int __wrap___vasprintf_chk(char **out, int level, const char *format, va_list arguments)
+	__attribute__((format(printf, 3, 0)));
 __typeof__(protobuf_c_message_unpack) __wrap_protobuf_c_message_unpack,
 	__real_protobuf_c_message_unpack;
 __typeof__(protobuf_c_message_free_unpacked) __wrap_protobuf_c_message_free_unpacked,
@@ -79,6 +81,13 @@ int __wrap___asprintf_chk(char **out, int level, const char *format, ...)
 	int size = format_text(out, format, arguments);
 	va_end(arguments);
 	return size;
+}
+
+/* With clang, the headers of Debian 13's glibc turn asprintf into this function. */
+int __wrap___vasprintf_chk(char **out, int level, const char *format, va_list arguments)
+{
+	(void)level;
+	return format_text(out, format, arguments);
 }
 
 /* ---- protobuf-c, which uses its own malloc and free if it is given no allocator */

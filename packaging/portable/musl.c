@@ -68,6 +68,29 @@ static ssize_t read_descriptor(int fd, void *target, size_t size, size_t capacit
 }
 PROVIDE(__read_chk, read_descriptor);
 
+static ssize_t read_link(const char *path, char *target, size_t size, size_t capacity)
+{
+	require_capacity(size, capacity);
+	return readlink(path, target, size);
+}
+PROVIDE(__readlink_chk, read_link);
+
+static int read_host_name(char *target, size_t size, size_t capacity)
+{
+	require_capacity(size, capacity);
+	return gethostname(target, size);
+}
+PROVIDE(__gethostname_chk, read_host_name);
+
+/* The compiler calls this for an open without a mode, which must not create a file. */
+static int open_existing(const char *path, int flags)
+{
+	if ((flags & O_CREAT) || (flags & O_TMPFILE) == O_TMPFILE)
+		abort();
+	return open(path, flags);
+}
+PROVIDE(__open64_2, open_existing);
+
 static int poll_descriptors(struct pollfd *fds, nfds_t count, int timeout_ms, size_t capacity)
 {
 	require_capacity(count, capacity / sizeof *fds);
