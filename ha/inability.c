@@ -64,21 +64,16 @@ static uint64_t hash_pair(const Craton__Request *message)
 
 uint64_t inability_hash_request(const struct request *request)
 {
-	switch (request->message.body_case) {
-	case BODY(CRYPT):
-	case BODY(WRAP_KEY):
-		return hash_use(request);
-	case BODY(ENCAPSULATE_KEY):
-	case BODY(DECAPSULATE_KEY):
-		return hash_subject(&request->message, &request->about->attributes);
-	case BODY(GENERATE_KEY_PAIR):
-		return hash_pair(&request->message);
-	case BODY(CREATE_OBJECT):
-	case BODY(UNWRAP_KEY):
-		return hash_import(&request->message);
-	default:
-		return 0;
-	}
+	const Craton__Request *message = &request->message;
+	const struct request_type *type = request_type(message);
+
+	if (type->creation == CREATION_IMPORT || type->creation == CREATION_UNWRAP)
+		return hash_import(message);
+	if (type->creation == CREATION_GENERATE)
+		return hash_pair(message);
+	if (type->metric == STATS_ENCAPSULATE || type->metric == STATS_DECAPSULATE)
+		return hash_subject(message, &request->about->attributes);
+	return type->mechanism_at ? hash_use(request) : 0;
 }
 
 /* ---- members whose tokens are unable */
