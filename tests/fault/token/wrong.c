@@ -1,6 +1,7 @@
 #include "tests/fault/token/wrong.h"
 #include "tests/fault/token/faults.h"
 #include "tests/fault/token/other_key.h"
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -338,17 +339,26 @@ static CK_RV wrong_C_WrapKey(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 	CK_RV rv = inner->C_WrapKey(session, mechanism, wrapping_key, key, out, size);
 	if (rv != CKR_OK || !capacity)
 		return rv;
-	if (!faults_count_result(result, WRONG_KEY))
-		return falsify_output(result, rv, out, size);
 
-	struct model_key model = { inner, session, key, infer_key_size(mechanism, *size) };
-	CK_OBJECT_HANDLE other = other_key_create(&model);
-	if (inner->C_WrapKey(session, mechanism, wrapping_key, other, out, &capacity) == CKR_OK) {
-		*size = capacity;
-		faults_report_wrong(result.function);
+	/* A test lists the wrong results once its call has returned. So no wrapping may return
+	 * while that of another thread, such as the self-test's control key, is counted but not
+	 * reported. */
+	static pthread_mutex_t reporting = PTHREAD_MUTEX_INITIALIZER;
+	pthread_mutex_lock(&reporting);
+	bool takes_other_key = faults_count_result(result, WRONG_KEY);
+	if (takes_other_key) {
+		struct model_key model = { inner, session, key, infer_key_size(mechanism, *size) };
+		CK_OBJECT_HANDLE other = other_key_create(&model);
+		if (inner->C_WrapKey(session, mechanism, wrapping_key, other, out, &capacity) ==
+		    CKR_OK) {
+			*size = capacity;
+			faults_report_wrong(result.function);
+		}
+		inner->C_DestroyObject(session, other);
 	}
-	inner->C_DestroyObject(session, other);
-	return rv;
+	pthread_mutex_unlock(&reporting);
+
+	return takes_other_key ? rv : falsify_output(result, rv, out, size);
 }
 
 static CK_RV wrong_C_UnwrapKey(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
