@@ -6,7 +6,7 @@ needs = {
 }
 runs = {
   'upgrade from 0.6.0': { 'run': ['upgrade', '0.6.0'], 'in': ['upgrade'], 'waits': 30 },
-  'going back to 0.6.0': { 'run': ['going-back', '0.6.0'], 'in': ['upgrade'], 'waits': 30 },
+  'going back to 0.6.0': { 'run': ['going-back', '0.6.0'], 'in': ['upgrade', 'integration'], 'waits': 30 },
   'approvals beside 0.6.0': { 'run': ['approvals-release', '0.6.0'], 'in': ['upgrade', 'integration'], 'waits': 20 },
   'old-records': { 'in': ['upgrade', 'integration'], 'waits': 10 },
 }
