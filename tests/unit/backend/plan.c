@@ -131,7 +131,7 @@ static void odd_secrets_are_sealed_as_the_token_allows(void)
 static void odd_closed_secrets_are_sealed_by_oaep(void)
 {
 	static const struct {
-		uint64_t size;
+		unsigned size;
 		bool derives, has_pair;
 		CK_RV rv;
 		enum seal_format format;
