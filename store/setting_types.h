@@ -131,7 +131,7 @@
 /* A prefix, followed by a member's id in decimal. The value describes the program that the member
  * runs, as "LEVEL VERSION TIME". LEVEL is the highest format level that the program knows, in
  * decimal. VERSION is its release, without blanks. TIME is the node's wall clock in milliseconds
- * when it announced this. A member without this setting runs release 0.1.0. */
+ * when it announced this. A member without this setting has yet to announce its program. */
 #define SETTING_PROGRAM "program."
 
 /* ---- Records about certificates and PINs */

@@ -50,7 +50,7 @@ struct backup_writer;
 
 /* Creates a writer, and writes `head` to `fd`. The caller keeps `fd` open while it writes, and
  * closes it afterwards. `name` is the file's name for error messages. The file gets the format
- * BACKUP_FORMAT, unless head->format is BACKUP_FORMAT_FIRST.
+ * BACKUP_FORMAT.
  *
  * Returns ERR_NO_MEMORY, ERR_IO, or ERR_TOO_BIG if the head is too large. */
 enum err backup_writer_begin(int fd, const char *name, const Craton__BackupHead *head,

@@ -7,10 +7,9 @@
  * and revocations and settings do not, as in release 0.5.0. The mark is kept once the cluster's
  * level (the version of its formats) has reached BACKUP_MARK_LEVEL, and is all zero before.
  *
- * `craton backup save` reports the backup's index when the file is complete. For craton 0.2.0 and
- * 0.3.0, the node that wrote the backup supplies the index. An index from before the last restore,
- * or beyond the end of the log, is ignored. `cratond recover` keeps the mark. `cratond restore`
- * sets it to the index at which the restored log begins. */
+ * `craton backup save` reports the backup's index when the file is complete. An index from before
+ * the last restore, or beyond the end of the log, is ignored. `cratond recover` keeps the mark.
+ * `cratond restore` sets it to the index at which the restored log begins. */
 #pragma once
 #include "store/directory.h"
 

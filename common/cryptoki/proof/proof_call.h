@@ -35,7 +35,6 @@ enum key_test {
 	KEY_TEST_HMAC_SHA224 = 8,
 	KEY_TEST_HMAC_SHA1 = 9,
 
-	/* Releases up to 0.5.0 do not know the following tests. */
 	KEY_TEST_AES_KEY_WRAP = 10,
 	KEY_TEST_AES_KEY_WRAP_KWP = 11,
 	KEY_TEST_AES_KEY_WRAP_PAD = 12,

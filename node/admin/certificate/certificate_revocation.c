@@ -22,8 +22,8 @@ struct revocation {
 	 * - If a name such as client:NAME is revoked, the keys that this node has seen under it.
 	 *   Certificates for these keys can then not be recorded again.
 	 * - The hash of each key's canonical encoding, which bars the key in all its encodings.
-	 * - The hash of each key as its certificate encodes it, because the entries that release
-	 * 0.3.0 has recorded have only that hash. */
+	 * - The hash of each key as its certificate encodes it, because the entries that
+	 *   release 0.3.0 has recorded have only that hash. */
 	struct certificate_summary seen[REVOCATION_TARGETS_MAX - 1];
 	size_t seen_count;
 
