@@ -1,4 +1,4 @@
-/* Which libraries are too old for the programs. */
+/* The check that refuses a library from before the previous release. */
 #include "tools/keys/slot.h"
 #include "tests/check.h"
 

@@ -1,4 +1,4 @@
-/* Which hosts a server's certificate is valid for. */
+/* The matching of a host against the names in a server certificate. */
 #include "common/pki/host_name.h"
 #include "tests/check.h"
 #include <openssl/x509v3.h>

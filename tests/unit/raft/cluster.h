@@ -34,7 +34,7 @@ struct cluster {
 	size_t founders, count;
 	uint64_t snapshot_entries, trailing_entries;
 	bool ends_hopeless_waits; /* as in consensus_config */
-	uint32_t level;          /* that a node which starts now knows, and requires of its peers */
+	uint32_t level;          /* the level that a new node knows, and requires of its peers */
 	_Atomic uint64_t removed; /* the node of this id was, as all machines know; 0: none */
 };
 
