@@ -121,13 +121,12 @@ extern const struct machine_ops directory_machine; /* its `void *machine` is a s
 uint64_t directory_applied(struct directory *directory); /* what readers see now */
 enum err directory_object(struct directory *directory, uint32_t slot, const struct id *id,
                           Craton__Object **out, uint64_t *version);
-/* Objects whose attributes match all of `attributes` (PKCS#11 5.7 C_FindObjects), by id, after
- * `after` (zero or NULL: from the start). `with_private`: a user is logged in. At most count_max (0: no limit);
+/* Objects whose attributes match all of `attributes` (PKCS#11 5.7 C_FindObjects), by id.
+ * `with_private`: a user is logged in. At most count_max (0: no limit);
  * out->more says there are others. `out` is set up here; what it holds is malloc'ed (so it may be a
  * field of a reply freed with free_unpacked): directory_find_release otherwise. */
 enum err directory_find(struct directory *directory, uint32_t slot, const struct attribute_list *attributes,
-                        bool with_private, const struct id *after, uint32_t count_max,
-                        Craton__FindReply *out);
+                        bool with_private, uint32_t count_max, Craton__FindReply *out);
 /* The same in the order of creation, after `place` (0: from the start), which is the same on every node and goes on also where objects are
  * destroyed between two pages; out->place is the last one's. */
 enum err directory_find_in_order(struct directory *directory, uint32_t slot, const struct attribute_list *attributes,

@@ -14,7 +14,7 @@ enum err public_half_find_private(const struct context *context, struct bytes mo
 		err = attribute_list_set(&wanted, CKA_MODULUS, modulus.data, modulus.size);
 	if (err == ERR_OK)
 		err = directory_find(context->node->directory, context->request->slot, &wanted,
-		                     true, NULL, PRIVATE_HALVES_MAX, out);
+		                     true, PRIVATE_HALVES_MAX, out);
 
 	attribute_list_finish(&wanted);
 	return err;

@@ -57,7 +57,7 @@ static enum err find_candidate(struct directory *directory, const struct locked_
 	if (err == ERR_OK)
 		err = attribute_list_set(&wanted, type, value.data, value.size);
 	if (err == ERR_OK)
-		err = directory_find(directory, slot, &wanted, true, NULL, CANDIDATES_MAX, &found);
+		err = directory_find(directory, slot, &wanted, true, CANDIDATES_MAX, &found);
 	attribute_list_finish(&wanted);
 	if (err != ERR_OK)
 		return err;

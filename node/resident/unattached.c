@@ -54,7 +54,7 @@ static enum err find_equal(const struct unattached_search *search,
 
 	Craton__FindReply found;
 	if (err == ERR_OK)
-		err = directory_find(search->directory, search->slot->slot, &wanted, true, NULL, 1,
+		err = directory_find(search->directory, search->slot->slot, &wanted, true, 1,
 		                     &found);
 	attribute_list_finish(&wanted);
 	if (err != ERR_OK)

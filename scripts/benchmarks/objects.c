@@ -64,8 +64,8 @@ static Craton__Object *find_object(struct directory *directory, const struct ori
 		Craton__FindReply found;
 		struct id id;
 		uint64_t version;
-		must(directory_find(directory, slots[i].slot, &wanted, true, NULL, 1, &found),
-		     "search", NULL);
+		must(directory_find(directory, slots[i].slot, &wanted, true, 1, &found), "search",
+		     NULL);
 		if (found.n_list &&
 		    id_from_bytes(&id, found.list[0]->id.data, found.list[0]->id.len))
 			must(directory_object(directory, slots[i].slot, &id, &object, &version),

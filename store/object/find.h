@@ -15,10 +15,9 @@ struct find_query {
 	bool with_private;
 	uint32_t count_max;
 
-	/* The search goes in the order of creation after `place`, or else by id after `after`. */
+	/* The search goes in the order of creation after `place`, or else by id. */
 	bool is_in_order;
 	uint64_t place;
-	struct id after;
 
 	/* NULL stands for attributes_match. */
 	find_matcher *matcher;

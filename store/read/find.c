@@ -51,8 +51,7 @@ static enum err choose(const struct find *find, struct search_key keys[SEARCH_KE
 	for (size_t i = 0; err == ERR_OK && i < key_count && *fewest > FEW; i++) {
 		uint64_t count = 0;
 		err = search_count_rows(find->reader, find->query->slot, &keys[i],
-		                        &find->query->after, *fewest < many ? *fewest : many,
-		                        &count);
+		                        *fewest < many ? *fewest : many, &count);
 		if (err == ERR_OK && count < *fewest) {
 			*fewest = count;
 			*best = &keys[i];
@@ -63,12 +62,12 @@ static enum err choose(const struct find *find, struct search_key keys[SEARCH_KE
 
 static sqlite3_stmt *candidates(const struct find *find, const struct search_key *key)
 {
+	static const struct id start;
 	if (key)
 		return DATABASE_BIND(find->reader, SEARCH_FROM, SQL_INT(find->query->slot),
-		                     SQL_INT(key->type), SQL_INT(key->value),
-		                     SQL_ID(&find->query->after));
+		                     SQL_INT(key->type), SQL_INT(key->value), SQL_ID(&start));
 	return DATABASE_BIND(find->reader, OBJECTS_FROM, SQL_INT(find->query->slot),
-	                     SQL_ID(&find->query->after));
+	                     SQL_ID(&start));
 }
 
 static enum err add(struct find *find, const Craton__Object *object)
@@ -214,11 +213,9 @@ enum err directory_find_page(struct directory *directory, const struct find_quer
 
 enum err directory_find(struct directory *directory, uint32_t slot,
                         const struct attribute_list *attributes, bool with_private,
-                        const struct id *after, uint32_t count_max, Craton__FindReply *out)
+                        uint32_t count_max, Craton__FindReply *out)
 {
 	struct find_query query = { slot, attributes, with_private, .count_max = count_max };
-	if (after)
-		query.after = *after;
 	return directory_find_page(directory, &query, out);
 }
 

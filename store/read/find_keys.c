@@ -14,12 +14,11 @@ struct form_lookup {
 };
 
 enum err search_count_rows(struct database *reader, uint32_t slot, const struct search_key *key,
-                           const struct id *after, uint64_t limit, uint64_t *count)
+                           uint64_t limit, uint64_t *count)
 {
-	static const struct id first = { { 0 } };
 	sqlite3_stmt *statement = DATABASE_BIND(reader, SEARCH_COUNT, SQL_INT(slot),
 	                                        SQL_INT(key->type), SQL_INT(key->value),
-	                                        SQL_ID(after ? after : &first), SQL_INT(limit));
+	                                        SQL_INT(limit));
 	return database_read_number(reader, statement, count);
 }
 
@@ -33,8 +32,7 @@ static void look_up_form(void *context, struct bytes form)
 		return;
 
 	lookup->err = search_count_rows(lookup->reader, lookup->slot,
-	                                &(struct search_key){ lookup->key.type, hash }, NULL, 1,
-	                                &count);
+	                                &(struct search_key){ lookup->key.type, hash }, 1, &count);
 	if (!count)
 		return;
 

@@ -167,7 +167,7 @@ static enum err mark_if_alone(const struct inventory_query *inventory,
 
 	struct search_key key = { link->type, search_hash((struct bytes){ link->value.data,
 		                                                          link->value.len }) };
-	enum err err = search_count_rows(inventory->reader, entry->slot, &key, NULL, 2, &count);
+	enum err err = search_count_rows(inventory->reader, entry->slot, &key, 2, &count);
 	entry->is_alone = count == 1;
 	return err;
 }

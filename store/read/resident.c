@@ -83,7 +83,7 @@ static enum err count_class(struct database *reader, uint32_t slot, CK_OBJECT_CL
 	uint64_t canonical = htole64(class);
 	struct search_key key = { .type = CKA_CLASS };
 	key.value = search_hash((struct bytes){ &canonical, sizeof canonical });
-	return search_count_rows(reader, slot, &key, NULL, limit, count);
+	return search_count_rows(reader, slot, &key, limit, count);
 }
 
 enum err directory_has_sealed_keys(struct directory *directory, uint32_t slot, bool *has)
@@ -93,8 +93,7 @@ enum err directory_has_sealed_keys(struct directory *directory, uint32_t slot, b
 
 	enum err err = readers_begin(directory->readers, &reader);
 	if (err == ERR_OK)
-		err = search_count_rows(reader, slot, &search_resident_key, NULL, INT32_MAX,
-		                        &resident);
+		err = search_count_rows(reader, slot, &search_resident_key, INT32_MAX, &resident);
 	if (err == ERR_OK)
 		err = count_class(reader, slot, CKO_PRIVATE_KEY, resident + 1, &private_keys);
 	if (err == ERR_OK)
@@ -120,8 +119,7 @@ enum err resident_find_key(struct directory *directory, uint32_t slot, const str
 enum err resident_note_slot(struct directory *directory, uint32_t slot)
 {
 	uint64_t count = 0;
-	enum err err = search_count_rows(&directory->writer, slot, &search_resident_key, NULL, 1,
-	                                 &count);
+	enum err err = search_count_rows(&directory->writer, slot, &search_resident_key, 1, &count);
 	if (count)
 		directory->news.has_setting = true;
 	return err;

@@ -37,13 +37,11 @@ size_t search_object_keys(const Craton__Object *object, struct search_key keys[S
 uint64_t search_hash(struct bytes value);
 
 struct database;
-struct id;
 
 /* Sets *count to the number of objects in `slot` that the index lists under `key`, but stops
- * counting at `limit`. Only objects with an id greater than `after` count, or all if `after` is
- * NULL. */
+ * counting at `limit`. */
 enum err search_count_rows(struct database *reader, uint32_t slot, const struct search_key *key,
-                           const struct id *after, uint64_t limit, uint64_t *count);
+                           uint64_t limit, uint64_t *count);
 
 /* Fills `keys` with the search keys for the template `wanted`, and sets *count to their number.
  * Each key alone leads to all matching objects of `slot`, so the caller can pick the most

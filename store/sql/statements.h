@@ -119,7 +119,7 @@ static const char *const statement_text[STATEMENT_COUNT] = {
 		"DELETE FROM search WHERE slot = ?1 AND type = ?2 AND value = ?3 AND id = ?4",
 	[SEARCH_REMOVE_OF_SLOT] = "DELETE FROM search WHERE slot = ?1",
 	[SEARCH_COUNT] = "SELECT count(*) FROM (SELECT 1 FROM search"
-			 " WHERE slot = ?1 AND type = ?2 AND value = ?3 AND id > ?4 LIMIT ?5)",
+			 " WHERE slot = ?1 AND type = ?2 AND value = ?3 LIMIT ?4)",
 	[SEARCH_FROM] =
 		"SELECT o.private, o.body FROM search s CROSS JOIN objects o ON o.slot = s.slot "
 		"AND o.id = s.id"

@@ -42,7 +42,7 @@ static void describe(struct world *world, char *text, size_t size)
 	struct slot_record slot;
 	size_t at = (size_t)snprintf(text, size, "applied=%llu digest=%s\n",
 	                             (unsigned long long)directory_applied(world->directory), world_digest(world).text);
-	CU_ASSERT_EQUAL_FATAL(directory_find(world->directory, 1, &all, true, NULL, 0, &reply), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_find(world->directory, 1, &all, true, 0, &reply), ERR_OK);
 	for (size_t i = 0; i < reply.n_list; i++) {
 		struct id id;
 		char label[64] = "";

@@ -5,16 +5,16 @@
 #include <stdio.h>
 #include <string.h>
 
-static size_t found(struct world *world, const struct attribute_list *wanted, bool with_private, const struct id *after,
+static size_t found(struct world *world, const struct attribute_list *wanted, bool with_private,
                     uint32_t count_max, struct id *last, bool *more)
 {
 	Craton__FindReply reply;
-	CU_ASSERT_EQUAL_FATAL(directory_find(world->directory, 1, wanted, with_private, after, count_max, &reply), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(directory_find(world->directory, 1, wanted, with_private, count_max, &reply), ERR_OK);
 	size_t count = reply.n_list;
 	for (size_t i = 0; i < count; i++) {
 		struct id id;
 		CU_ASSERT(id_from_bytes(&id, reply.list[i]->id.data, reply.list[i]->id.len));
-		if (i || after)
+		if (i)
 			CU_ASSERT(memcmp(last->bytes, id.bytes, ID_SIZE) < 0); /* by id, no one twice */
 		if (last)
 			*last = id;
@@ -28,7 +28,7 @@ static size_t found(struct world *world, const struct attribute_list *wanted, bo
 static size_t matching(struct world *world, const struct attribute_list *wanted, bool with_private)
 {
 	struct id last;
-	return found(world, wanted, with_private, NULL, 0, &last, NULL);
+	return found(world, wanted, with_private, 0, &last, NULL);
 }
 
 static void fill(struct world *world, unsigned count)
@@ -95,29 +95,6 @@ static void one_slot_does_not_see_anothers_objects(void)
 	world_end(&world);
 }
 
-/* Each page starts after the last one's last; together they are everything once. */
-static void a_search_goes_on_where_it_stopped(void)
-{
-	struct world world;
-	struct attribute_list wanted = { 0 };
-	fill(&world, 21);
-	for (int by_class = 0; by_class < 2; by_class++) {
-		struct id last = { { 0 } };
-		bool more = true;
-		size_t total = 0;
-		if (by_class)
-			CHECK_EQUAL(attribute_list_set_ulong(&wanted, CKA_CLASS, CKO_PUBLIC_KEY), ERR_OK);
-		while (more) {
-			size_t count = found(&world, &wanted, true, &last, 4, &last, &more);
-			CU_ASSERT_FATAL(count == 4 || !more);
-			total += count;
-		}
-		CU_ASSERT_EQUAL(total, by_class ? 11 : 21);
-	}
-	attribute_list_finish(&wanted);
-	world_end(&world);
-}
-
 static void more_is_said_only_if_there_is_more_to_see(void)
 {
 	struct world world;
@@ -125,9 +102,9 @@ static void more_is_said_only_if_there_is_more_to_see(void)
 	struct id last;
 	bool more;
 	fill(&world, 20);
-	CU_ASSERT_EQUAL(found(&world, &wanted, false, NULL, 10, &last, &more), 10);
+	CU_ASSERT_EQUAL(found(&world, &wanted, false, 10, &last, &more), 10);
 	CU_ASSERT(!more); /* the others are private */
-	CU_ASSERT_EQUAL(found(&world, &wanted, false, NULL, 9, &last, &more), 9);
+	CU_ASSERT_EQUAL(found(&world, &wanted, false, 9, &last, &more), 9);
 	CU_ASSERT(more);
 	world_end(&world);
 }
@@ -210,7 +187,6 @@ TESTS("store: find",
 	SAY(an_object_is_found_by_each_of_its_attributes_and_by_all),
 	SAY(private_objects_are_not_there_without_a_user),
 	SAY(one_slot_does_not_see_anothers_objects),
-	SAY(a_search_goes_on_where_it_stopped),
 	SAY(more_is_said_only_if_there_is_more_to_see),
 	SAY(an_empty_value_matches_an_empty_value),
 	SAY(a_label_that_all_share_does_not_hide_the_one_that_is_meant),

@@ -20,7 +20,7 @@ static void check_found(struct world *world, CK_ATTRIBUTE_TYPE type, const struc
 	struct attribute_list wanted = { 0 };
 	Craton__FindReply reply;
 	CHECK_EQUAL(attribute_list_set(&wanted, type, form->bytes, form->size), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(directory_find(world->directory, 1, &wanted, true, NULL, 0, &reply),
+	CU_ASSERT_EQUAL_FATAL(directory_find(world->directory, 1, &wanted, true, 0, &reply),
 	                      ERR_OK);
 	CHECK_EQUAL(reply.n_list, expected);
 	directory_find_release(&reply);

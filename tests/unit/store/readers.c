@@ -21,7 +21,7 @@ static void *look(void *argument)
 		struct attribute_list wanted = { 0 };
 		Craton__FindReply reply;
 		unsigned before = scene->created;
-		if (directory_find(scene->world.directory, 1, &wanted, true, NULL, 0, &reply) != ERR_OK) {
+		if (directory_find(scene->world.directory, 1, &wanted, true, 0, &reply) != ERR_OK) {
 			scene->wrong++;
 			break;
 		}

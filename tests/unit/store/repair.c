@@ -87,9 +87,8 @@ static unsigned count_refused_searches(void)
 
 		Craton__FindReply found;
 		directory_take_failed_read();
-		enum err err = directory_find(world.directory, 1,
-		                              &(struct attribute_list){ &list, 1 }, true, NULL, 0,
-		                              &found);
+		enum err err = directory_find(
+			world.directory, 1, &(struct attribute_list){ &list, 1 }, true, 0, &found);
 		CHECK_EQUAL(err, found.n_list == 1 ? ERR_OK : ERR_DAMAGED);
 		CHECK_EQUAL(directory_take_failed_read(), err == ERR_DAMAGED);
 

@@ -322,7 +322,7 @@ size_t world_find(struct world *world, uint32_t slot, const char *label, bool wi
 	Craton__FindReply reply;
 	if (label)
 		assert(attribute_list_set(&wanted, CKA_LABEL, label, strlen(label)) == ERR_OK);
-	enum err err = directory_find(world->directory, slot, &wanted, with_private, NULL, 0, &reply);
+	enum err err = directory_find(world->directory, slot, &wanted, with_private, 0, &reply);
 	assert(err == ERR_OK);
 	size_t count = reply.n_list;
 	directory_find_release(&reply);
