@@ -200,8 +200,8 @@ static enum err receive_hello(struct node_member *node, struct member_connection
 		report_obstacle(node, &connection->endpoint->address,
 		                "a member reports that its certificate is revoked");
 		err = ERR_REFUSED;
-	} else if (err == ERR_OK && !out->reply->hello->knows_pkcs11_3_2) {
-		/* Such a node would store an imported CKA_SEED in the clear. */
+	} else if (err == ERR_OK && call_is_node_too_old(out->reply)) {
+		/* The upgraded nodes refuse it, so it would go on serving destroyed keys. */
 		report_obstacle(node, &connection->endpoint->address,
 		                "its cratond is too old for this library, and must be upgraded");
 		err = ERR_REFUSED;

@@ -64,7 +64,9 @@ static enum err welcome_client(struct node *node, const struct client *client,
 	bool has_revoked_keys = reply_add_revoked_keys(node, reply);
 	if (!directory_take_failed_read())
 		return has_revoked_keys ? ERR_OK : ERR_NO_MEMORY;
-	return client->may_administer && hello->wants_health ? ERR_OK : refuse_as_damaged(reply);
+
+	bool is_command = hello->wants_health && !hello->is_library;
+	return client->may_administer && is_command ? ERR_OK : refuse_as_damaged(reply);
 }
 
 /* Refuses a client's certificate. A revocation code in the reply tells the client that the other

@@ -95,7 +95,6 @@ static uint8_t cluster[16] = "fake", foreign_cluster[16] = "foreign";
 static void greet(struct fake_node *node, Craton__Reply *reply, Craton__HelloReply *hello)
 {
 	hello->protocol = 1;
-	hello->knows_pkcs11_3_2 = true;
 	hello->node = (char *)(uintptr_t)node->name;
 	hello->cluster = (ProtobufCBinaryData){ sizeof cluster, cluster };
 	if (atomic_load(&node->is_foreign))
@@ -106,12 +105,13 @@ static void greet(struct fake_node *node, Craton__Reply *reply, Craton__HelloRep
 	reply->hello = hello;
 }
 
-static void add_health(struct fake_node *node, struct fake_call *call, Craton__Reply *reply)
+static void add_health(struct fake_node *node, struct fake_call *call, bool is_for_library, Craton__Reply *reply)
 {
 	pthread_mutex_lock(&node->lock);
 	struct fake_health state = node->health;
 	pthread_mutex_unlock(&node->lock);
-	reply->index = state.index;
+	if (!is_for_library)
+		reply->index = state.index;
 	if (state.is_first_release)
 		return;
 	Craton__NodeHealth *health = reply->hello->health = fake_alloc(call, sizeof *health);
@@ -134,7 +134,7 @@ static enum err answer_one(struct peer *peer, const Craton__Request *request)
 		atomic_store(&node->era_heard, request->hello->era);
 		greet(node, &reply, &hello);
 		if (request->hello->wants_health)
-			add_health(node, &call, &reply);
+			add_health(node, &call, request->hello->is_library, &reply);
 	} else {
 		node->answer(node->context, &call, request, &reply);
 		atomic_fetch_add(&node->requests, 1);

@@ -1,5 +1,5 @@
 #include "tools/admin/claims.h"
-#include "common/wire/levels.h"
+#include "common/wire/transport/call.h"
 #include <string.h>
 
 /* Returns true if `claim` cannot be true beside the claim of `rival`, which holds a lease. */
@@ -8,7 +8,7 @@ typedef bool contradiction(const struct member_claim *claim, const struct member
 enum err claim_check_release(const Craton__Reply *welcome, struct complaint *complaint)
 {
 	const Craton__NodeHealth *health = welcome->hello->health;
-	if (health && health->level_known >= LEVEL_FLOOR)
+	if (!call_is_node_too_old(welcome))
 		return ERR_OK;
 
 	return complain(complaint, ERR_CLOSED,

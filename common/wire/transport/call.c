@@ -1,4 +1,5 @@
 #include "common/wire/transport/call.h"
+#include "common/wire/levels.h"
 #include "common/wire/transport/revoked_keys.h"
 #include <poll.h>
 #include <stdlib.h>
@@ -129,6 +130,12 @@ enum err call_judge_hello(const Craton__Reply *reply)
 	return good ? ERR_OK : err_of_fault(reply->fault);
 }
 
+bool call_is_node_too_old(const Craton__Reply *welcome)
+{
+	const Craton__NodeHealth *health = welcome->hello->health;
+	return !health || health->level_known < LEVEL_FLOOR;
+}
+
 /* Builds the first request of a connection. The returned request points to `hello`. */
 static Craton__Request make_greeting(const struct channel *channel, Craton__Hello *hello,
                                      const char *program, uint64_t era, bool wants_health)
@@ -151,7 +158,8 @@ static Craton__Request make_greeting(const struct channel *channel, Craton__Hell
 enum err call_send_hello(struct channel *channel, const char *program, uint64_t era)
 {
 	Craton__Hello hello;
-	Craton__Request request = make_greeting(channel, &hello, program, era, false);
+	Craton__Request request = make_greeting(channel, &hello, program, era, true);
+	hello.is_library = true;
 	return call_send_request(channel, &request);
 }
 

@@ -45,10 +45,10 @@ enum received { RECEIVED_NOTHING, RECEIVED_HEARTBEAT, RECEIVED_REPLY };
 enum err call_receive_reply(struct channel *channel, size_t size_max, int64_t wait_ms,
                             enum received *received, Craton__Reply **reply, short *events);
 
-/* Sends Hello, the first request of a connection, without waiting, as call_send_request does. The
- * caller receives the reply with call_receive_reply and the limit FRAME_SIZE_MAX_EARLY. `era` is a
- * number that grows with each restore or recovery of the cluster. The caller passes the highest
- * that it has seen, or 0. */
+/* Sends the library's Hello, which asks for the node's release, without waiting, as
+ * call_send_request does. The caller receives the reply with call_receive_reply and the limit
+ * FRAME_SIZE_MAX_EARLY. `era` is a number that grows with each restore or recovery of the cluster.
+ * The caller passes the highest that it has seen, or 0. */
 enum err call_send_hello(struct channel *channel, const char *program, uint64_t era);
 
 /* Sends Hello, the first request of a connection, without waiting, and asks the node to report its
@@ -59,6 +59,10 @@ enum err call_send_hello_for_health(struct channel *channel, const char *program
  * the node refuses the client, and ERR_BUSY if it has no free connection. Returns ERR_MALFORMED for
  * a mismatch of the protocol, and ERR_CLOSED for any other fault. */
 enum err call_judge_hello(const Craton__Reply *reply);
+
+/* Returns true if the node is older than the previous release. `welcome` is its reply to a Hello
+ * that asks for its health or its release, and must have passed call_judge_hello. */
+bool call_is_node_too_old(const Craton__Reply *welcome);
 
 /* ---- The node's side */
 

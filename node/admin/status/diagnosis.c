@@ -115,10 +115,13 @@ bool diagnosis_add_health(struct node *node, const struct client *client,
 	if (!health)
 		return false;
 
-	access_name(&client->identity, name);
-	health->client = strdup(name);
 	health->version = strdup(CRATON_VERSION);
 	health->level_known = LEVEL_KNOWN;
+	if (hello->is_library)
+		return health->version != NULL;
+
+	access_name(&client->identity, name);
+	health->client = strdup(name);
 	health->state = strdup(node_state_name(node_state(node)));
 	health->in_contact = consensus_has_majority(node->consensus);
 	health->is_suspended = node_is_held_by_disk(node);

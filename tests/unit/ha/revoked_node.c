@@ -46,11 +46,10 @@ static enum err answer_request(struct tls_node *node, struct channel *channel,
 	Craton__Reply reply = CRATON__REPLY__INIT;
 	Craton__NodeHealth health = CRATON__NODE_HEALTH__INIT;
 	health.in_contact = true;
-	health.level_known = LEVEL_KNOWN;
+	health.level_known = node->is_too_old ? LEVEL_FLOOR - 1 : LEVEL_FLOOR;
 	health.voters = health.voters_connected = 2;
 	hello.health = &health;
 	hello.protocol = 1;
-	hello.knows_pkcs11_3_2 = !node->is_too_old;
 	hello.node = node->name;
 	hello.cluster = (ProtobufCBinaryData){ sizeof cluster, cluster };
 	if (request->body_case == CRATON__REQUEST__BODY_HELLO) {
@@ -183,7 +182,7 @@ static void new_library_sends_no_request_to_a_revoked_node(void)
 	close_cluster(&admin);
 }
 
-static void library_sends_no_request_to_a_node_that_would_store_a_seed_in_the_clear(void)
+static void library_sends_no_request_to_a_node_below_the_floor(void)
 {
 	struct admin admin;
 	open_cluster(&admin);
@@ -260,6 +259,6 @@ static void one_survivor_can_report_two_running_nodes(void)
 
 TESTS("ha: revoked node", SAY(one_survivor_can_report_two_running_nodes),
       SAY(new_library_sends_no_request_to_a_revoked_node),
-      SAY(library_sends_no_request_to_a_node_that_would_store_a_seed_in_the_clear),
+      SAY(library_sends_no_request_to_a_node_below_the_floor),
       SAY(running_library_leaves_its_connections_to_a_revoked_node),
       SAY(craton_sends_no_request_to_a_revoked_node))

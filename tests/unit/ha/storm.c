@@ -2,6 +2,7 @@
 #include "ha/group_private.h"
 #include "ha/connection.h"
 #include "common/base/log/log.h"
+#include "common/wire/levels.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/unit/ha/fake_member.h"
@@ -232,6 +233,7 @@ static void *say_half_a_word(void *argument)
 	struct pollfd wanted = { .fd = door->fd, .events = POLLIN };
 	Craton__Reply reply = CRATON__REPLY__INIT;
 	Craton__HelloReply hello = CRATON__HELLO_REPLY__INIT;
+	Craton__NodeHealth health = CRATON__NODE_HEALTH__INIT;
 	Craton__Request *request;
 	struct channel *channel;
 	poll(&wanted, 1, PATIENCE_MS);
@@ -239,7 +241,8 @@ static void *say_half_a_word(void *argument)
 	if (fd < 0 || channel_accept(fd, NULL, deadline_in(PATIENCE_MS), &channel) != ERR_OK)
 		return NULL;
 	hello.protocol = 1;
-	hello.knows_pkcs11_3_2 = true;
+	health.level_known = LEVEL_KNOWN;
+	hello.health = &health;
 	hello.node = (char *)(uintptr_t)"slow";
 	reply.body_case = CRATON__REPLY__BODY_HELLO;
 	reply.hello = &hello;

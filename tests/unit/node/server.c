@@ -154,6 +154,7 @@ static enum err hello_in_era(uint64_t era)
 	AWAIT("the reply to hello", call_receive_reply(channel, FRAME_SIZE_MAX_EARLY, PATIENCE_MS, &received, &reply, &events) != ERR_OK || received != RECEIVED_NOTHING);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(reply);
 	enum err err = call_judge_hello(reply);
+	CU_ASSERT(err != ERR_OK || !call_is_node_too_old(reply));
 	reply_free(reply);
 	channel_close(channel);
 	return err;
