@@ -154,7 +154,7 @@ void approvers_note_caller(struct context *context, Craton__Approvals *approvals
 	approver->certificate->expires_ms = shown_ms;
 	approver->is_expired = false;
 	approver->is_untrusted = false;
-	if (approvals->has_routine_renewal && consensus_has_majority(context->node->consensus))
+	if (consensus_has_majority(context->node->consensus))
 		store_callers_certificate(context, approver);
 }
 
@@ -166,7 +166,7 @@ bool approver_may_request_renewal(struct context *context)
 	if (approvers_read_state(context->node, &approvals) != ERR_OK)
 		return false;
 
-	bool may_request = approvals->has_routine_renewal && find_caller(context, approvals);
+	bool may_request = find_caller(context, approvals);
 	craton__approvals__free_unpacked(approvals, NULL);
 	return may_request;
 }
