@@ -85,7 +85,8 @@ SLOW = [
     Row("craton member remove", f"b --yes {HOME}", "lost_member", "admin.conf", FOLLOWS, **MEMBERS),
     Row("craton member replace", "", "lost_member", "admin.conf", FOLLOWS, **MEMBERS, line=f"join_node b $SCRATCH 2 replace {HOME} --yes"),
     Row("craton spare create", "d --dir . $SPARE", "changing_cluster", "cratond.conf", FOLLOWS, is_public=True, owns=MARKER),
-    Row("craton dev start", "--kmip --dir d", "dev_cluster", "env", FOLLOWS),
+    # The node starts on a full disk. The KMIP server's set-up then fails, names its log, and leaves a link that the next run uses.
+    Row("craton dev start", "--kmip --dir d", "dev_cluster", "env", FOLLOWS, owns=("kmip/init.log", "kmip/pin")),
     Row("craton dev add", "--dir d", "running_dev_cluster", "craton.conf", FOLLOWS),
     Row("craton dev client", "app --dir d", "dev_cluster", "certificates/client-app.key", FOLLOWS),
 
