@@ -1,5 +1,6 @@
 /* A node's doors: who comes in, who is thrown out, and that the others notice nothing. */
 #include "node/access.h"
+#include "store/parts.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/doors.h"
 #include <fcntl.h>
@@ -172,6 +173,33 @@ static void applications_that_know_a_later_era_are_refused_and_that_is_logged_on
 	CU_ASSERT_EQUAL(hello_in_era(0), ERR_OK);
 	CU_ASSERT_TRUE(is_served(other));
 	channel_close(other);
+	doors_close();
+}
+
+static void set_readable(bool is_readable)
+{
+	struct readers *readers = house.node->directory->readers;
+	CU_ASSERT_TRUE_FATAL(readers_suspend(readers, deadline_in(PATIENCE_MS)));
+	readers_resume(readers, is_readable);
+}
+
+/* Both ask for the node's health, and both run as an administrator here. */
+static void unreadable_directory_admits_a_command_but_no_library(void)
+{
+	doors_open(0, 0);
+	struct address address = unix_door();
+	struct channel *command = connect_to(&address, NULL);
+	Craton__Reply *reply = NULL;
+	set_readable(false);
+
+	CU_ASSERT_EQUAL(hello_in_era(0), ERR_CLOSED);
+	CU_ASSERT_EQUAL(call_hello_for_health(command, "test", deadline_in(PATIENCE_MS), &reply), ERR_OK);
+	CU_ASSERT(reply && call_judge_hello(reply) == ERR_OK);
+
+	set_readable(true);
+	CU_ASSERT_EQUAL(hello_in_era(0), ERR_OK);
+	reply_free(reply);
+	channel_close(command);
 	doors_close();
 }
 
@@ -372,6 +400,7 @@ TESTS_WITH("node server", NULL, the_end, SAY(who_says_nothing_is_dropped_in_time
       SAY(who_stops_in_the_middle_of_a_frame_is_dropped_in_time), SAY(a_stranger_cannot_make_us_take_memory),
       SAY(hello_comes_first), SAY(client_without_a_version_is_refused_and_logged),
       SAY(applications_that_know_a_later_era_are_refused_and_that_is_logged_once),
+      SAY(unreadable_directory_admits_a_command_but_no_library),
       SAY(beyond_the_limit_the_idle_give_way), SAY(but_not_for_strangers),
       SAY(silent_connections_take_no_place_from_clients),
       SAY(handshakes_under_way_have_a_larger_limit_than_silent_connections), SAY(silent_connections_do_not_evict_a_handshake_under_way),
