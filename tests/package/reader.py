@@ -158,17 +158,16 @@ class Reader:
         self.run_steps(read_sections(page)[heading])
 
     def install_cluster(self):
-        """Nodes a, b and c, the slot `payments`, and the hosts `admin` and `app`. The tests make keys on `app`, without end, so it gets all rights and no quota."""
+        """Nodes a, b and c, the slot `payments`, and the hosts `admin` and `app`."""
         for heading in ("A cluster in seven commands", "The administrator's machine", "An application's host"):
             self.follow_section("install.md", heading)
         check_contains("the application has only the rights `sign`", self.hosts["app"].try_run(f"CRATON_PIN={PIN} craton key create refused").stdout,
                        "CKR_SESSION_READ_ONLY")
-        self.lift_limits()
 
-    def lift_limits(self):
-        """The application gets all rights, and its slot has no quota."""
-        self.hosts["admin"].run("craton slot access payments --allow client:first,client:web=all && "
-                                "craton slot set payments --max-objects none --max-bytes none", is_root=False)
+    def let_application_store_keys(self):
+        """Gives the client `web` the rights that clients.md names for such a program. This is only for a test's own program:
+        a page's commands must work with the rights that the pages give."""
+        self.hosts["admin"].run("craton slot access payments --add client:web=all", is_root=False)
 
     def show_unfinished(self):
         for host, (step, terminal) in self.terminals.items():
