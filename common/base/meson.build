@@ -12,7 +12,7 @@ base_dep = declare_dependency(link_with: base_lib, include_directories: top, dep
 # For the sources of commands. The header escapes what they print to a terminal.
 command_args = ['-include', 'common/base/terminal/output_stdio.h'] + lightly_optimised
 # The command lines of both programs.
-command_lib = static_library('command', 'command/completion.c', 'command/help.c', 'command/parse.c', 'command/suggest.c', 'command/wrap.c', include_directories: top, dependencies: base_dep,
+command_lib = static_library('command', 'command/advised_command.c', 'command/completion.c', 'command/help.c', 'command/parse.c', 'command/suggest.c', 'command/wrap.c', include_directories: top, dependencies: base_dep,
   c_args: command_args)
 command_dep = declare_dependency(link_with: command_lib, include_directories: top, dependencies: base_dep)
 # For the modules that keep their data in SQLite.

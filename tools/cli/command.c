@@ -1,5 +1,6 @@
 /* Helpers for all commands: finding an administrator's settings, and reporting a failure. */
 #include "common/base/terminal/advice.h"
+#include "tools/cli/advice.h"
 #include "tools/cli/command.h"
 #include "common/pki/authority.h"
 #include <stdlib.h>
@@ -47,6 +48,9 @@ enum err admin_conf_open(const char *given, enum identity_kind other_role, struc
 	char path[PATH_MAX];
 	const char *file = admin_conf_find(given, path);
 	enum err err = admin_open(file, other_role, admin, complaint);
+	if (err == ERR_OK && admin->tls)
+		advice_note_role(tls_identity(admin->tls)->kind);
+
 	if (err == ERR_OK || file || getenv("CRATON_CONF"))
 		return err;
 	return complain(complaint, err, "%s. %s", complaint->text, advice_find_settings());

@@ -15,7 +15,7 @@
 
 # For all commands: an administrator's settings, tables, archives, and the cluster's status.
 cli_shared_deps = [admin_dep, command_dep, pki_dep]
-cli_shared_lib = static_library('cli-shared', 'command.c', 'print.c', 'status.c', 'tar.c',
+cli_shared_lib = static_library('cli-shared', 'advice.c', 'command.c', 'print.c', 'status.c', 'tar.c',
   dependencies: cli_shared_deps, c_args: command_args)
 cli_shared_dep = declare_dependency(link_with: cli_shared_lib, dependencies: cli_shared_deps)
 

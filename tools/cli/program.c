@@ -1,5 +1,6 @@
 /* Parses the command line of `craton`, and runs the command that it names. */
 #include "tools/cli/program.h"
+#include "common/base/command/advised_command.h"
 #include "common/base/terminal/last_error.h"
 #include <glob.h>
 #include <signal.h>
@@ -24,6 +25,18 @@ static const struct command_hint hints[] = {
 	{ "slot show", "craton slot list" },
 	{ "standalone", "cratond standalone" },
 	{ NULL, NULL },
+};
+
+static const struct carried_option carried_options[] = {
+	/* `client add --slot` is a list of slots to grant. */
+	{ "slot", .except = "client" },
+	{ "conf", .is_path = true },
+	{ "socket", .is_path = true },
+	{ "authority", .is_path = true },
+	{ "dir", .is_path = true, .is_for_group = true },
+	{ "module", .is_for_group = true },
+	{ "pin-file", .is_path = true, .is_for_group = true },
+	{ .name = nullptr },
 };
 
 static const struct program program = {
@@ -99,6 +112,13 @@ static int run_on_node(const struct options *options, const struct command *comm
 	return status;
 }
 
+static void begin_advice(const struct command_line *line)
+{
+	advised_command_begin(&program, carried_options, line);
+	if (command_lists(line->command->operand, "SLOT"))
+		advised_command_set_default("slot", line->operands[0]);
+}
+
 int command_main(int argc, char **argv)
 {
 	struct options options = { 0 };
@@ -119,8 +139,10 @@ int command_main(int argc, char **argv)
 	options.operand_count = (size_t)(line.words + line.word_count - line.operands);
 	admin_conf_set_authority(options.authority);
 	json_result_begin(options.json);
+	begin_advice(&line);
 	int status = command_takes(line.command, "socket") ? run_on_node(&options, line.command)
 	                                                   : line.command->run(&options);
+	advised_command_end();
 	if (status != COMMAND_OK)
 		json_result_fail(status);
 	return json_result_print() ? status : COMMAND_FAILED;

@@ -1,5 +1,6 @@
 /* cratond: one node of a Craton cluster. packaging/man/cratond.8 */
 #include "backend/second/second_token.h"
+#include "common/base/command/advised_command.h"
 #include "backend/survey/survey_worker.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/log/log.h"
@@ -16,6 +17,13 @@
 #include <string.h>
 #include <sysexits.h>
 #include <unistd.h>
+
+static const struct carried_option carried_options[] = {
+	/* With -c, join writes no settings and starts no service. */
+	{ "config", .is_path = true, .except = "join" },
+	{ "dir", .is_path = true, .is_for_group = true },
+	{ .name = nullptr },
+};
 
 /* After node_config_export, which may set OPENSSL_CONF. */
 static enum err follow_policy(const struct node_config *config, struct complaint *complaint)
@@ -97,6 +105,11 @@ int main(int argc, char **argv)
 	if (command_answer(&cratond_program, &options.line))
 		return EX_OK;
 	log_to_stderr(LOG_WARN_LINE);
+
+	/* A running node also advises commands for other nodes. */
+	if (options.line.word_count)
+		advised_command_begin(&cratond_program, carried_options, &options.line);
+
 	struct so_pin_source so_pin = { .file = options.so_pin_file,
 		                        .fd = options.so_pin_fd
 		                                      ? (int)strtol(options.so_pin_fd, NULL, 10)

@@ -1,5 +1,6 @@
 /* The commands of craton-kmip. Each returns an enum err. */
 #include "common/base/log/log.h"
+#include "common/base/command/advised_command.h"
 #include "common/base/path.h"
 #include "common/base/text/json_result.h"
 #include "tools/kmip/kmip_private.h"
@@ -270,8 +271,15 @@ static const struct program program = {
 	                                          { .name = NULL } },
 };
 
-static int run_command(const struct command *command, const struct options *options)
+static const struct carried_option carried_options[] = {
+	{ "conf", .is_path = true },
+	{ .name = nullptr },
+};
+
+static int run_command(const struct command_line *line, const struct options *options)
 {
+	const struct command *command = line->command;
+	advised_command_begin(&program, carried_options, line);
 	json_result_begin(options->json);
 	int err = command->run(options);
 	kmip_expiry_stop_watch(expiry);
@@ -301,5 +309,5 @@ int main(int argc, char **argv)
 	options.conf = options.conf ? options.conf : KMIP_FOLDER "/kmip.conf";
 	options.operands = line.operands;
 	options.operand = line.operands ? line.operands[0] : NULL;
-	return command_answer(&program, &line) ? STATUS_OK : run_command(line.command, &options);
+	return command_answer(&program, &line) ? STATUS_OK : run_command(&line, &options);
 }

@@ -2,6 +2,7 @@
 #include "common/base/escape.h"
 #include "common/base/file.h"
 #include "common/base/terminal/last_error.h"
+#include "common/base/terminal/output_filter.h"
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -11,6 +12,13 @@
 
 #define LAYOUT "\n\t"   /* the control characters that a format may contain */
 #define SMALL_SIZE 1024 /* bytes of a text that can be printed without free memory */
+
+static output_filter *current_filter;
+
+void output_set_filter(output_filter *filter)
+{
+	current_filter = filter;
+}
 
 static bool is_for_people(const FILE *out)
 {
@@ -54,6 +62,17 @@ __attribute__((format(printf, 4, 0))) static void write_escaped(FILE *out, const
 }
 
 /* In one piece: stderr has no buffer, and the log writes to it too. */
+static void write_filtered(FILE *out, const char *escaped)
+{
+	char *filtered = current_filter ? current_filter(escaped) : nullptr;
+	const char *message = filtered ? filtered : escaped;
+
+	fputs(message, out);
+	if (out == stderr)
+		last_error_note(message);
+	free(filtered);
+}
+
 __attribute__((format(printf, 4, 0))) static void write_message(FILE *out, const char *text,
                                                                 size_t size, const char *format,
                                                                 va_list args)
@@ -62,11 +81,8 @@ __attribute__((format(printf, 4, 0))) static void write_message(FILE *out, const
 	size_t message_size = 0;
 	FILE *memory = open_memstream(&message, &message_size);
 	write_escaped(memory ? memory : out, text, size, format, args);
-	if (memory && fclose(memory) == 0 && message) {
-		fwrite(message, 1, message_size, out);
-		if (out == stderr)
-			last_error_note(message);
-	}
+	if (memory && fclose(memory) == 0 && message)
+		write_filtered(out, message);
 	free(message);
 }
 
@@ -105,7 +121,12 @@ int output_lines(const char *text, FILE *out)
 {
 	if (!is_for_people(out))
 		return fputs(text, out);
+
+	char *filtered = current_filter ? current_filter(text) : nullptr;
+	if (filtered)
+		text = filtered;
 	escape_write(out, text, strlen(text), LAYOUT);
+	free(filtered);
 	return ferror(out) ? EOF : 0;
 }
 

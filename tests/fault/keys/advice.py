@@ -163,7 +163,7 @@ class Adviser:
             self.obey(SAVE)
         elif LACKING_DOMAIN.search(refusal):
             return self.enrol_again(text, host)
-        elif "has no domain keys, as after `cratond extract`" in refusal:
+        elif "has no domain keys, as after `cratond extract" in refusal:
             return QUOTED_COMMAND.findall(refusal)[-1]
         else:
             raise Trouble(f"`{text}` has failed on {host and host.name}, with no advice that the operator knows: {output}")

@@ -216,9 +216,9 @@ def check_states(source, importer):
 
     source.add("1", encode_key(VALUE), state=ttlv.PRE_ACTIVE)
     importer.run()
-    follow(ttlv.ACTIVE, "`craton-kmip destroy`", "destroy", "1", "--yes")
-    follow(ttlv.DEACTIVATED, "`craton-kmip revoke`", "revoke", "1", "--yes")
-    follow(ttlv.COMPROMISED, "`craton-kmip revoke --compromised`", "revoke", "1", "--compromised", "--yes")
+    follow(ttlv.ACTIVE, "`craton-kmip destroy -c ", "destroy", "1", "--yes")
+    follow(ttlv.DEACTIVATED, "`craton-kmip revoke -c ", "revoke", "1", "--yes")
+    follow(ttlv.COMPROMISED, "`craton-kmip revoke --compromised -c ", "revoke", "1", "--compromised", "--yes")
     source.add("1", encode_key(VALUE))
     importer.run(status=1, says="active at the source, but compromised in the slot")
     source.objects.clear()

@@ -24,6 +24,8 @@ test('base: sqlite_wal', executable('test-base-sqlite_wal', 'sqlite_wal.c', incl
   suite: ['unit', 'base', 'sqlite'], timeout: 300)
 test('base: sqlite_index', executable('test-base-sqlite_index', 'sqlite_index.c', include_directories: top, dependencies: [sqlite_wal_dep, base_dep, cunit]),
   suite: ['unit', 'base', 'sqlite'], timeout: 300)
+test('base: advised_command', executable('test-base-advised_command', 'advised_command.c', include_directories: top, dependencies: [command_dep, cunit]),
+  suite: ['unit', 'base'], timeout: 300)
 test('base: command_line', executable('test-base-command_line', 'command_line.c', include_directories: top, dependencies: [command_dep, cunit]),
   suite: ['unit', 'base'], timeout: 300)
 foreach name, parts : { 'craton': [craton, cli_dep], 'cratond': [cratond, cratond_dep], 'craton-kmip': [craton_kmip, kmip_dep] }

@@ -317,8 +317,8 @@ static void reverted_version_wraps_and_later_ones_still_unwrap(void)
 static void only_a_first_rotation_names_the_version_to_revert_to(void)
 {
 	begin_with_backup();
-	runner_check("key rotate master", 0, "key revert master --version 1`");
-	runner_check("key rotate master", 0, "key revert master --version N`");
+	runner_check("key rotate master", 0, "key revert master --version 1 --slot ");
+	runner_check("key rotate master", 0, "key revert master --version N --slot ");
 }
 
 static void destruction_of_a_reverted_version_names_its_mark(void)

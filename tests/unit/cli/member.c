@@ -421,8 +421,8 @@ static void a_member_is_removed_once(void)
 	CU_ASSERT_EQUAL(RUN("remove", "d", "--yes"), COMMAND_OK);
 	CU_ASSERT_PTR_NOT_NULL(
 		strstr(said, "in tokens.md), unless it joins again or becomes a spare\n"));
-	CU_ASSERT_PTR_NOT_NULL(strstr(
-		said, "run `craton certificate revoke node:d`\nd: id 4, hsm-d:7410, removed\n"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "run `craton certificate revoke node:d -c /"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "`\nd: id 4, hsm-d:7410, removed\n"));
 	CU_ASSERT_EQUAL(RUN("remove", "d", "--yes", "--json"), COMMAND_OK);
 	CU_ASSERT_STRING_EQUAL(
 		strchr(said, '{'),

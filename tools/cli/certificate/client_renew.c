@@ -1,6 +1,7 @@
 /* craton client renew: finds the settings files of this host, and renews the certificate of
  * each. */
 #include "tools/cli/approval/approval.h"
+#include "tools/cli/advice.h"
 #include "tools/cli/credentials/issue_output.h"
 #include "tools/cli/certificate/renew_private.h"
 #include "tools/admin/learned_members.h"
@@ -52,6 +53,8 @@ static enum err renew_config(struct admin *admin, const struct options *options,
 static enum err renew_file(const char *file, const struct options *options, enum holders holders,
                            struct complaint *complaint)
 {
+	advice_note_role(IDENTITY_CLIENT);
+
 	struct admin admin = { .tls = NULL };
 	enum err err = client_config_load(file, &admin.config, complaint) == ERR_OK
 	                       ? renew_config(&admin, options, holders, complaint)

@@ -1,5 +1,6 @@
 /* The report after a certificate was issued, and the commands that put its files to use. */
 #include "common/base/text/shell_word.h"
+#include "common/base/command/advised_command.h"
 #include "tools/cli/certificate/issue.h"
 #include "tools/cli/credentials/records.h"
 #include "common/pki/renewal_request.h"
@@ -190,6 +191,10 @@ void issue_print_advice(const struct issuance *issuance)
 	print_summary(issuance);
 	if (issuance->output.form == OUTPUT_CERTIFICATE)
 		return;
+
+	/* The following commands are to use the new files, and not this command's settings. */
+	advised_command_end();
+
 	find_destination(issuance, &place);
 	bool is_installed = issuance->identity.kind == IDENTITY_CLIENT ||
 	                    issuance->identity.kind == IDENTITY_BACKUP;

@@ -1,6 +1,7 @@
 /* The checks of C_Initialize, by the same functions: craton.conf and the TLS files that it
  * names. */
 #include "common/base/array.h"
+#include "tools/cli/advice.h"
 #include "common/base/path.h"
 #include "common/base/text/shell_word.h"
 #include "tools/cli/doctor/doctor.h"
@@ -210,7 +211,9 @@ bool doctor_check_settings(struct doctor *doctor, const char *conf)
 	if (!doctor->config.authority_file)
 		return true;
 	struct doctor_finding *finding = findings_add(&doctor->findings, "certificate", "");
-	if (client_config_tls(&doctor->config, &doctor->tls, &why) != ERR_OK) {
+	enum err err = client_config_tls(&doctor->config, &doctor->tls, &why);
+	advice_note_role(err == ERR_OK ? tls_identity(doctor->tls)->kind : IDENTITY_CLIENT);
+	if (err != ERR_OK) {
 		finding_set(finding, FINDING_ERROR, "%s", why.text);
 		advise_on_tls(doctor, finding);
 		return false;

@@ -1,5 +1,6 @@
 /* Findings about the slot and its user PIN. */
 #include "common/base/secret_text.h"
+#include "tools/cli/advice.h"
 #include "common/base/text/shell_word.h"
 #include "tools/cli/doctor/doctor.h"
 #include "common/wire/access_list.h"
@@ -190,6 +191,8 @@ void doctor_check_slot(struct doctor *doctor, const struct secret *pin)
 		describe_missing_slot(doctor, exam, finding);
 	} else {
 		const Craton__SlotInfo *slot = doctor->slot = exam->slot->slot_info;
+		advice_note_slot(slot->slot, slot->label);
+
 		const char *rights =
 			slot->own_rights == RIGHTS_SIGN
 				? "; with the rights `sign`, this client only signs and verifies"

@@ -1,4 +1,5 @@
 #include "tools/cli/key/catalog.h"
+#include "tools/cli/advice.h"
 #include "common/cryptoki/key/key_period.h"
 #include "common/cryptoki/key/resident_key.h"
 #include "tools/cli/slot/slots.h"
@@ -261,13 +262,19 @@ enum err catalog_choose_slot(struct catalog *catalog, const struct options *opti
 	*slot = given ? given->slot : 0;
 	if (options->slot && !given)
 		return ERR_CONFIG;
-	if (name && key_name_has_slot(name))
-		return find_slot_of_uri(slots, name, slot, complaint);
-	/* it leaves 0 if the settings do not decide */
-	if (name && !given && !catalog->admin.is_stale)
+
+	enum err err = ERR_OK;
+	if (name && key_name_has_slot(name)) {
+		err = find_slot_of_uri(slots, name, slot, complaint);
+	} else if (name && !given && !catalog->admin.is_stale) {
+		/* it leaves 0 if the settings do not decide */
 		(void)module_settings_choose_slot(&catalog->admin, NULL, slot,
 		                                  &(struct complaint){ "" });
-	return ERR_OK;
+	}
+
+	if (err == ERR_OK && *slot)
+		advice_note_slot(*slot, catalog_get_slot_label(catalog, *slot));
+	return err;
 }
 
 const char *catalog_get_slot_label(const struct catalog *catalog, uint32_t slot)

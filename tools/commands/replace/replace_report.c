@@ -190,8 +190,8 @@ void replace_show_result(const struct replace_task *task, uint64_t era)
 	       "  3. For each spare token that you still have, repeat `craton spare create` with "
 	       "--new-domain.\n"
 	       "  4. Save a backup with `craton backup save FILE`.\n"
-	       "  5. On each node with a token, remove the old keys with `cratond domain "
-	       "retire`.\n",
+	       "  5. On each node with a token, remove the old keys with `cratond -c FILE "
+	       "domain retire`.\n",
 	       config->name);
 	printf("\nUntil step 5 you can return to the old state; see \"Going back\" in "
 	       "domain.md.\n");

@@ -1,4 +1,5 @@
 #include "tools/cli/key/module/module_settings.h"
+#include "tools/cli/advice.h"
 #include "common/base/config/config_pipe.h"
 #include "common/base/terminal/advice.h"
 #include "common/base/text/shell_word.h"
@@ -192,6 +193,8 @@ enum err module_settings_choose_slot(struct admin *admin, const char *slot_name,
 	const Craton__SlotInfo *chosen = choose_slot(admin, reply->slot_list, slot_name, false,
 	                                             complaint);
 	*slot = chosen ? chosen->slot : 0;
+	if (chosen)
+		advice_note_slot(chosen->slot, chosen->label);
 	reply_free(reply);
 	return *slot ? ERR_OK : ERR_NOT_FOUND;
 }
@@ -268,6 +271,9 @@ static enum err find_in_file(const char *file, const char *slot_name, bool needs
 	enum err err = module_settings_open_client(file, &out->client, complaint);
 	if (err != ERR_OK && !out->client.config.file)
 		return complain(complaint, err, "%s. %s", complaint->text, advice_find_settings());
+	if (out->client.tls)
+		advice_note_role(tls_identity(out->client.tls)->kind);
+
 	/* The library can read the same file, but not the same pipe. */
 	if (err != ERR_OK ||
 	    (!slot_name && !needs_serial && !out->client.config.client_count &&

@@ -1,4 +1,5 @@
 #include "tools/cli/key/module/session.h"
+#include "tools/cli/advice.h"
 #include "common/base/array.h"
 #include "common/base/path.h"
 #include "common/base/pin/pin_input.h"
@@ -161,6 +162,10 @@ enum err key_session_open(const struct options *options, const struct key_name *
 		                "the URI names another slot than %lu \"%s\" (serial %s); correct "
 		                "it, or choose its slot with --slot",
 		                out->slot, out->slot_label, out->serial);
+
+	bool has_further_clients = out->settings.client.config.client_count > 0;
+	advice_note_slot((uint32_t)out->slot, has_further_clients ? "" : out->slot_label);
+
 	if (options->pin)
 		return log_in(out, options->pin, options, complaint);
 	return read_pin_and_log_in(out, options, name, complaint);
