@@ -152,7 +152,7 @@ class Commands:
                                "--id", "636b00000001" + os.urandom(10).hex())
 
     def rotate(self, key, route=PATIENT, wants_escrow=False):
-        return self.make_version("rotate", key, route, "--escrow", *(["escrow.pem", "--folder", "escrow"] if wants_escrow else ["none"]))
+        return self.make_version("rotate", key, route, "--yes", "--escrow", *(["escrow.pem", "--folder", "escrow"] if wants_escrow else ["none"]))
 
     def set_period(self, key, period):
         with self.record("set", key, PATIENT, "key", "set", key, "--rotate-after", period):

@@ -29,7 +29,7 @@ static void prepare_old_file(void)
 	prepare_slot();
 	REQUIRE(runner_run("key create master") == 0 &&
 	        runner_run("key wrap master <plain >wrapped") == 0 &&
-	        runner_run("key rotate master") == 0);
+	        runner_run("key rotate master --yes") == 0);
 }
 
 /* The shell has emptied a redirected file, so only its state after status 0 is the command's. */

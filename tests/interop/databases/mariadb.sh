@@ -106,7 +106,7 @@ follow_rotation() { # follow_rotation VERSION
 	sql "SET GLOBAL craton_check_now = ON"
 	until_true "the key file has master version $1" has_status master_version "$1"
 }
-rotate() { craton key rotate "${PWD##*/}" && follow_rotation "$1"; }
+rotate() { craton key rotate "${PWD##*/}" --yes && follow_rotation "$1"; }
 is_encrypted_with() {
 	[ "$(sql "SELECT MIN(min_key_version), SUM(name LIKE 'shop/%') FROM information_schema.innodb_tablespaces_encryption" | xargs)" = "$1 2" ]
 }

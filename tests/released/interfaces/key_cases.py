@@ -19,13 +19,13 @@ def pipe_file(w, line, source, is_success=True):
 
 def run_master_keys(w):
     w.succeed(f"craton cluster set keep-destroyed 7d {ADMIN}")
-    w.prepare("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=escrow -keyout escrow.key -out escrow.pem")
+    w.prepare("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=escrow -addext basicConstraints=CA:false -keyout escrow.key -out escrow.pem")
     w.await_output(f"craton key create master --require all --escrow escrow.pem --folder output --json {SLOT}").record()
     w.fail(f"craton key create master {SLOT}", "the label is in use")
     w.fail(f"craton key create other --type nothing {SLOT}")
     w.write("secret", "a secret\n")
     w.write("wrapped", pipe_file(w, f"craton key wrap master {SLOT}", "secret"))
-    w.succeed(f"craton key rotate master --require all --escrow escrow.pem --folder output --json {SLOT}")
+    w.succeed(f"craton key rotate master --yes --require all --escrow escrow.pem --folder output --json {SLOT}")
     w.fail(f"craton key rotate none {SLOT}")
     w.succeed(f"craton key rewrap master wrapped --json {SLOT}")
     w.fail(f"craton key rewrap master secret --json {SLOT}")
@@ -142,7 +142,7 @@ def run_audit(w):
 
 def run_key_options(w):
     w.await_output(f"craton key create limited --mechanisms aes-gcm --json {SLOT}").record()
-    w.succeed(f"craton key rotate limited --mechanisms aes-gcm --json {SLOT}")
+    w.succeed(f"craton key rotate limited --yes --mechanisms aes-gcm --json {SLOT}")
     w.fail(f"craton key create other --mechanisms nothing {SLOT}")
     w.succeed(f"craton key convert limited --json {SLOT}")
     w.fail(f"craton key convert none {SLOT}")

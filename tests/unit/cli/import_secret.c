@@ -108,7 +108,7 @@ static void imported_aes_key_is_a_first_version(void)
 	CU_ASSERT_PTR_NOT_NULL(fake_slot_get(key, CKA_START_DATE));
 	runner_check("key wrap master <plain", 0, "craton-wrapped-1 636b00000001");
 	runner_check("key import first --type aes-256 --label master", 0, "present");
-	runner_check("key rotate master", 0, "version 2");
+	runner_check("key rotate master --yes", 0, "version 2");
 	runner_check("key import first --type aes-256 --label master", 0,
 	             "the key \"master\" is in slot 1, id 636b00000001");
 	runner_check("key import second --type aes-256 --label master", 1, "has the label");

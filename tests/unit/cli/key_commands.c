@@ -164,7 +164,7 @@ static void rotation_leaves_the_old_version_only_its_decryption(void)
 	begin_with_file();
 	set_flag(1, CKA_WRAP, CK_TRUE);
 	set_flag(1, CKA_SIGN, CK_TRUE);
-	runner_check("key rotate master", 0, "version 2");
+	runner_check("key rotate master --yes", 0, "version 2");
 	check_master(2);
 	CHECK_FLAGS(1, CK_FALSE, CKA_ENCRYPT, CKA_WRAP, CKA_SIGN);
 	runner_check("key unwrap <wrapped", 0, SECRET);
@@ -177,7 +177,7 @@ static void interrupted_rotation_leaves_a_version_that_wraps(void)
 	for (unsigned changes = 1; changes <= 3; changes++) {
 		begin_with_file();
 		fake_slot->changes_until_failure = changes;
-		CHECK_EQUAL(runner_run("key rotate master"), 1);
+		CHECK_EQUAL(runner_run("key rotate master --yes"), 1);
 		fake_slot->changes_until_failure = 0;
 		runner_check("key wrap master <plain >wrapped", 0, "");
 		check_wrapped_by("wrapped", changes == 3 ? 2 : 1);
@@ -203,7 +203,7 @@ static void rotation_destroys_only_a_version_that_never_had_a_use(void)
 		set_flag(key, CKA_SIGN, marks[i] == CKA_SIGN);
 		if (marks[i] == CKA_START_DATE || marks[i] == CKA_END_DATE)
 			fake_slot_set(key, marks[i], "20260101", 8);
-		runner_check("key rotate master", 0, "version 2");
+		runner_check("key rotate master --yes", 0, "version 2");
 		CHECK_EQUAL(fake_slot->objects[key].is_destroyed, marks[i] == CKA_CLASS);
 	}
 }
@@ -215,7 +215,7 @@ static void version_that_was_stripped_of_its_uses_is_not_switched_on_again(void)
 	set_flag(1, CKA_DECRYPT, CK_FALSE);
 	runner_check("key show master", 0, "");
 	CU_ASSERT_PTR_NULL(strstr(runner_printed, "pending"));
-	runner_check("key rotate master", 0, "version 2");
+	runner_check("key rotate master --yes", 0, "version 2");
 	CHECK_FLAGS(1, CK_FALSE, CKA_ENCRYPT, CKA_DECRYPT);
 	CHECK_EQUAL(fake_slot_count_stored(), 2);
 }
@@ -239,7 +239,7 @@ static void public_object_is_no_version_and_hides_none(void)
 	snprintf(words, sizeof words, "key wrap %s <plain >wrapped", format_id(1, id));
 	runner_check(words, 0, "");
 	check_wrapped_by("wrapped", 1);
-	runner_check("key rotate master", 0, "version 2");
+	runner_check("key rotate master --yes", 0, "version 2");
 	runner_check("key retire master", 0, "2 versions");
 	CHECK_FLAGS(2, CK_TRUE, CKA_ENCRYPT);
 }
@@ -269,7 +269,7 @@ static void escrowed_key_is_protected_and_its_file_private(void)
 	CHECK_EQUAL(memcmp(runner_read(runner_list("escrow/*.escrow")),
 	                   fake_slot_get(4, CKA_VALUE)->value, FAKE_KEY_SIZE),
 	            0);
-	runner_check("key rotate master", 1, "is in escrow");
+	runner_check("key rotate master --yes", 1, "is in escrow");
 	CHECK_EQUAL(fake_slot_count_stored(), 1);
 }
 
@@ -291,13 +291,13 @@ static void rotation_ends_with_a_whole_file_for_its_own_recipient(void)
 	for (int is_cut_off = 0; is_cut_off < 2; is_cut_off++) {
 		begin_with_file();
 		fake_slot->changes_until_failure = 8;
-		runner_check("key rotate master --escrow recipient", 1, "unfinished");
+		runner_check("key rotate master --yes --escrow recipient", 1, "unfinished");
 		fake_slot->changes_until_failure = 0;
 		if (is_cut_off)
 			CHECK_EQUAL(truncate(runner_list("*.escrow"), 100), 0);
 		else
 			runner_write_recipient("recipient", 2);
-		runner_check("key rotate master --escrow recipient", 0, "version 3");
+		runner_check("key rotate master --yes --escrow recipient", 0, "version 3");
 		CU_ASSERT_STRING_NOT_EQUAL(runner_list("master-636b00000003*.escrow"), "");
 	}
 }
@@ -306,9 +306,9 @@ static void rotation_with_escrow_goes_beyond_a_version_that_was_begun_without(vo
 {
 	begin_with_file();
 	fake_slot->changes_until_failure = 2;
-	runner_check("key rotate master", 1, "unfinished");
+	runner_check("key rotate master --yes", 1, "unfinished");
 	fake_slot->changes_until_failure = 0;
-	runner_check("key rotate master --escrow recipient", 0, "version 3");
+	runner_check("key rotate master --yes --escrow recipient", 0, "version 3");
 	CU_ASSERT_STRING_NOT_EQUAL(runner_list("master-636b00000003*.escrow"), "");
 }
 
@@ -455,7 +455,7 @@ static void input_and_output_are_never_cut_off_silently(void)
 static void begin_with_old_file(void)
 {
 	begin_with_file();
-	runner_check("key rotate master", 0, "");
+	runner_check("key rotate master --yes", 0, "");
 }
 
 static void rewrap_keeps_mode_and_link_and_follows_no_planted_draft(void)
@@ -548,7 +548,7 @@ static void rewrap_reads_the_file_only_when_it_has_the_lock(void)
 	begin_with_file();
 	runner_write("plain", "newer");
 	runner_check("key wrap master <plain >newer", 0, "");
-	runner_check("key rotate master", 0, "");
+	runner_check("key rotate master --yes", 0, "");
 	int folder = open(".", O_RDONLY | O_CLOEXEC);
 	CU_ASSERT_TRUE_FATAL(flock(folder, LOCK_SH) == 0 &&
 	                     pthread_create(&holder, NULL, replace_when_awaited, &folder) == 0);

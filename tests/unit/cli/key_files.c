@@ -119,7 +119,7 @@ static void begin_with_outdated_file(void)
 	runner_check("key create master", 0, "created");
 	runner_check("key wrap master <plain >wrapped", 0, "");
 	runner_write("before", runner_read("wrapped"));
-	runner_check("key rotate master", 0, "version 2");
+	runner_check("key rotate master --yes", 0, "version 2");
 	fake_slot_back_up();
 }
 

@@ -86,7 +86,7 @@ static void master_key_ignores_its_kmip_namesake(void)
 		fake_slot->objects[add_kmip_key("master", record_of(KMIP_ACTIVE, 1))];
 	runner_check("key wrap master <plain >wrapped", 0, "");
 	runner_check("key rotate " KMIP_ID_TEXT, 1, "a KMIP key");
-	runner_check("key rotate master", 0, "version 2");
+	runner_check("key rotate master --yes", 0, "version 2");
 	runner_check("key convert master", 0, "leads to one key");
 	runner_check("key rewrap master wrapped", 0, "rewrapped");
 	runner_check("key unwrap master <wrapped", 0, SECRET);

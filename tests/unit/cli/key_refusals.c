@@ -278,11 +278,11 @@ static void conversion_that_leaves_a_shared_label_is_an_error(void)
 	begin_with_master();
 	check_refusal("key convert other", "has no key \"other\"");
 	fake_slot->changes_until_failure = 2;
-	runner_check("key rotate master", 1, "unfinished");
+	runner_check("key rotate master --yes", 1, "unfinished");
 	fake_slot->changes_until_failure = 0;
 	check_refusal("key convert master", "2 keys still have the label");
 
-	runner_check("key rotate master", 0, "version 2");
+	runner_check("key rotate master --yes", 0, "version 2");
 	runner_check("key convert master", 0, "leads to one key");
 }
 

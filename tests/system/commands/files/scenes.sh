@@ -107,7 +107,7 @@ old_head() { once save_old_head; }
 wrap_and_rotate() {
 	craton key create master
 	echo secret | craton key wrap master >d/wrapped
-	craton key rotate master
+	craton key rotate master --yes
 }
 wrapped_file() { once wrap_and_rotate; }
 
@@ -294,5 +294,5 @@ mariadb_pin() {
 mariadb_after_rotation() {
 	mariadb_settings
 	craton-mariadb-setup --defaults-file "$SCRATCH/my.cnf"
-	craton key rotate "$NAME"
+	craton key rotate "$NAME" --yes
 }

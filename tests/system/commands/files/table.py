@@ -59,7 +59,7 @@ FURTHER = [
     Row("craton debug", "d/out.tar", "empty", "out.tar", REFUSES),
     Row("craton backup save", "--folder d --keep 1", "empty", "*Z.backup", FOLLOWS),
     Row("craton audit export", "--output d/trail", "empty", "trail", FOLLOWS, appends=True),
-    Row("craton key rotate", "leaving --escrow $WORK/recipient.pem --folder d", "empty", "*.escrow", FOLLOWS),
+    Row("craton key rotate", "leaving --yes --escrow $WORK/recipient.pem --folder d", "empty", "*.escrow", FOLLOWS),
     Row("craton key export", "leaving --version 1 --for $WORK/recipient.pem --output d/key", "empty", "key", REFUSES),
     Row("craton client add", "$NAME --slot files --output d/web.tar", "empty", "web.tar", FOLLOWS),
     Row("craton certificate issue", "client:app --output d --force", "issued_client", "client-app.pem", FOLLOWS),

@@ -66,7 +66,7 @@ LOGINS = [
     on_slot("craton slot pin first --pin-file tested --new-pin-file pin"),
     on_slot("craton slot pin first --reset --so-pin-file tested --new-pin-file pin"),
     on_key("create master"),
-    on_key("rotate master"),
+    on_key("rotate master --yes"),
     on_key("rotate --due", remembers=True),
     on_key("set master --rotate-after 90d"),
     on_key("convert master"),
