@@ -2,6 +2,7 @@
 #include "common/base/log/log.h"
 #include "common/base/path.h"
 #include "store/cluster/backup_mark.h"
+#include "store/object/destroyed_private.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
 #include <stdio.h>
@@ -87,8 +88,11 @@ enum err apply_level(struct directory *directory, const struct bytes *text,
 	if (err != ERR_OK)
 		return err;
 
-	bool has_mark = directory->level >= BACKUP_MARK_LEVEL;
+	uint32_t old_level = directory->level;
 	directory->level = level;
 	log_info("store", "version gate open level=%u", level);
-	return has_mark ? ERR_OK : backup_mark_begin(directory);
+
+	if (old_level < BACKUP_MARK_LEVEL)
+		err = backup_mark_begin(directory);
+	return err == ERR_OK ? grace_note_gate(directory, old_level) : err;
 }

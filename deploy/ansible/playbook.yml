@@ -18,7 +18,7 @@
     - name: Found the cluster
       when: is_first
       ansible.builtin.command:
-        argv: "{{ ['cratond', 'init', '--keep-destroyed', '7d'] + node_options }}"
+        argv: "{{ ['cratond', 'init'] + node_options }}"
       register: init
       changed_when: (init.stdout | from_json).changed | default(false)
 

@@ -3,6 +3,7 @@
 #include "common/base/log/log.h"
 #include "node/health/health.h"
 #include "node/propose.h"
+#include "store/cluster/cluster_setting.h"
 #include "store/level.h"
 #include <stdio.h>
 #include <string.h>
@@ -30,11 +31,13 @@ static enum err propose_setting(struct node *node, const char *name, const void 
 
 /* Returns the next step in founding the cluster. The format level is recorded before the cluster's
  * id. Release 0.1.0 records no level, so a cluster with an id and no level is taken to have been
- * founded by that release. */
+ * founded by that release. The grace period also precedes the id, so an older cluster gets none. */
 enum founding_step founding_next(const struct founding_view *view)
 {
+	if (!view->has_cluster && !view->has_level)
+		return FOUNDING_PROPOSES_LEVEL;
 	if (!view->has_cluster)
-		return view->has_level ? FOUNDING_PROPOSES_CLUSTER : FOUNDING_PROPOSES_LEVEL;
+		return view->has_grace ? FOUNDING_PROPOSES_CLUSTER : FOUNDING_PROPOSES_GRACE;
 	if (!view->has_domain)
 		return view->knows_domain ? FOUNDING_PROPOSES_DOMAIN : FOUNDING_WAITS_FOR_TOKEN;
 	return FOUNDING_IS_DONE;
@@ -42,7 +45,9 @@ enum founding_step founding_next(const struct founding_view *view)
 
 static enum founding_step find_step(struct node *node)
 {
+	const char *grace = cluster_settings[SETTING_KEEP_DESTROYED].name;
 	struct founding_view view = {
+		.has_grace = directory_find_setting(node->directory, grace) == ERR_OK,
 		.has_level = directory_find_setting(node->directory, SETTING_FOUNDED) == ERR_OK,
 		.has_cluster = directory_find_setting(node->directory, SETTING_CLUSTER) == ERR_OK,
 		.has_domain = directory_find_setting(node->directory, SETTING_DOMAIN) == ERR_OK,
@@ -59,14 +64,17 @@ static enum err take_step(struct node *node, enum founding_step step)
 
 	if (step == FOUNDING_PROPOSES_LEVEL)
 		return propose_setting(node, SETTING_FOUNDED, level, strlen(level));
+	if (step == FOUNDING_PROPOSES_GRACE)
+		return propose_setting(node, cluster_settings[SETTING_KEEP_DESTROYED].name,
+		                       KEEP_DESTROYED_DEFAULT, strlen(KEEP_DESTROYED_DEFAULT));
 	if (step == FOUNDING_PROPOSES_CLUSTER)
 		return propose_setting(node, SETTING_CLUSTER, cluster.bytes, sizeof cluster.bytes);
 	return propose_setting(node, SETTING_DOMAIN, domain_id(node->domain), DOMAIN_ID_SIZE);
 }
 
-/* Proposes those of a new cluster's first settings that are missing: its format level, its id, and
- * the id of its wrapping keys. Each is proposed at most once per call. Returns true if all exist.
- * The node catches up first, so that it does not propose what was agreed long ago. */
+/* Proposes those of a new cluster's first settings that are missing. Each is proposed at most once
+ * per call. Returns true if all exist. The node catches up first, so that it does not propose what
+ * was agreed long ago. */
 static bool reach_agreement(struct node *node)
 {
 	uint64_t index;

@@ -1,6 +1,6 @@
 /* The first entries of a new cluster, which record the format level at which it was founded, its
- * id, and the domain of its keys. Every node proposes them under the same request ids, so exactly
- * one proposal of each takes effect. */
+ * grace period, its id, and the domain of its keys. Every node proposes them under the same request
+ * ids, so exactly one proposal of each takes effect. */
 #pragma once
 #include "common/base/id.h"
 #include "node/config/config.h"
@@ -17,6 +17,9 @@ struct founding_view {
 	 * keys that its tokens share (SETTING_DOMAIN). */
 	bool has_level, has_cluster, has_domain;
 
+	/* True if the directory has the setting keep-destroyed. */
+	bool has_grace;
+
 	/* True if this node has opened its token, and so knows the id of the domain keys (the
 	 * shared wrapping keys) in that token. */
 	bool knows_domain;
@@ -26,6 +29,9 @@ enum founding_step {
 	/* The node proposes to record its release's format version as the version at which the
 	 * cluster is founded. */
 	FOUNDING_PROPOSES_LEVEL,
+
+	/* The node proposes the default grace period for destroyed keys. */
+	FOUNDING_PROPOSES_GRACE,
 
 	/* The node proposes a random id for the cluster. */
 	FOUNDING_PROPOSES_CLUSTER,

@@ -10,6 +10,10 @@
 
 #define QUANTITY_OFF "off" /* The text of a duration, size or count of 0. */
 
+/* The value of keep-destroyed that a new cluster stores. It is not the row's `preset`, because old
+ * log entries must be replayed with the period off. */
+#define KEEP_DESTROYED_DEFAULT "7d"
+
 /* The rows of cluster_settings, in the order in which `craton cluster show` prints them. */
 enum cluster_setting_id {
 	SETTING_MINORITY,

@@ -57,10 +57,17 @@ uint64_t grace_get_period_ms(const struct grace *grace);
 int64_t grace_get_end_ms(const struct grace *grace, int64_t expires_ms);
 
 /* Must be called before the setting `name` is changed to `value`. If this shortens keep-destroyed,
- * the function records that the current period stays in force for its own length. It ignores all
- * other settings. */
+ * the function records that the current period stays in force for its own length. That is not
+ * needed in a cluster without objects. It ignores all other settings. */
 enum err grace_note_setting(struct directory *directory, const char *name,
                             const struct bytes *value);
+
+/* Sets *is_chosen if keep-destroyed is stored, even if its value is "off". */
+enum err grace_read_is_chosen(struct database *database, bool *is_chosen);
+
+/* Must be called when the cluster's level has risen from `old_level`. Switches the default period
+ * on, unless the owner has chosen one or a slot has a quota. */
+enum err grace_note_gate(struct directory *directory, uint32_t old_level);
 
 /* Ends the earlier, longer period, so that a shortened keep-destroyed takes effect at once. Does
  * nothing if no shortening is waiting. */

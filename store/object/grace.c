@@ -67,14 +67,34 @@ static enum err write_state(struct directory *directory, const struct grace *gra
 	return table_setting_write_numbers(directory, SETTING_GRACE, state, COUNT(state));
 }
 
+/* Sets *is_idle if a grace period would protect nothing, because the directory has no object and
+ * keeps nothing that was destroyed. */
+static enum err check_idle(struct directory *directory, bool *is_idle)
+{
+	struct number_query first = { .statement = DESTROYED_FIRST_DUE };
+	*is_idle = false;
+	if (directory->level < BOUND_KEY_LEVEL || directory->state.objects)
+		return ERR_OK;
+
+	enum err err = destroyed_query(&directory->writer, &first);
+	*is_idle = err == ERR_NOT_FOUND;
+	return *is_idle ? ERR_OK : err;
+}
+
 enum err grace_note_setting(struct directory *directory, const char *name,
                             const struct bytes *value)
 {
 	struct grace grace;
+	bool is_idle = false;
 	if (strcmp(name, keep_destroyed->name) != 0)
 		return ERR_OK;
 
 	enum err err = grace_get(directory, &grace);
+	if (err == ERR_OK)
+		err = check_idle(directory, &is_idle);
+	if (is_idle)
+		return grace_end_longer(directory, &grace);
+
 	if (err != ERR_OK ||
 	    cluster_setting_decode(keep_destroyed, value->data, value->size) >= grace.setting_ms)
 		return err;
@@ -89,6 +109,76 @@ enum err grace_end_longer(struct directory *directory, const struct grace *grace
 	return grace->longer_end_ms
 	               ? write_state(directory, &(struct grace){ .hold_ms = grace->hold_ms })
 	               : ERR_OK;
+}
+
+static enum err find_setting(struct database *database, const char *name, bool *exists)
+{
+	sqlite3_stmt *statement = DATABASE_BIND(database, SETTING_READ, SQL_TEXT(name));
+	enum err err = database_step(database, statement);
+	sqlite3_reset(statement);
+
+	*exists = err == ERR_OK;
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err grace_read_is_chosen(struct database *database, bool *is_chosen)
+{
+	return find_setting(database, keep_destroyed->name, is_chosen);
+}
+
+static enum err find_quota(struct database *database, bool *has_quota)
+{
+	sqlite3_stmt *statement = database_statement(database, SLOTS_ALL);
+	enum err err = ERR_OK;
+	*has_quota = false;
+
+	while (err == ERR_OK && !*has_quota) {
+		struct slot_record slot;
+		err = database_step(database, statement);
+		if (err == ERR_OK && !slot_unpack_row(statement, &slot, NULL))
+			err = ERR_NO_MEMORY;
+		if (err == ERR_OK && !SLOT_IS_REMOVED(&slot))
+			*has_quota = slot.limits.objects_max || slot.limits.bytes_max;
+	}
+
+	sqlite3_reset(statement);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* Kept objects count towards a quota, so beside one the period could make an application's call
+ * fail. A cluster that has no id yet gets the period from its founders. */
+static enum err switch_on(struct directory *directory)
+{
+	struct database *writer = &directory->writer;
+	bool is_founded, is_chosen = false, has_quota = false;
+
+	enum err err = find_setting(writer, SETTING_CLUSTER, &is_founded);
+	if (err == ERR_OK)
+		err = grace_read_is_chosen(writer, &is_chosen);
+	if (err == ERR_OK)
+		err = find_quota(writer, &has_quota);
+	if (err != ERR_OK || !is_founded || is_chosen || has_quota)
+		return err;
+
+	const struct bytes period = { KEEP_DESTROYED_DEFAULT, strlen(KEEP_DESTROYED_DEFAULT) };
+	return table_setting_write(directory, keep_destroyed->name, &period);
+}
+
+enum err grace_note_gate(struct directory *directory, uint32_t old_level)
+{
+	struct grace grace;
+	bool is_idle = false;
+	if (old_level >= BOUND_KEY_LEVEL || directory->level < BOUND_KEY_LEVEL)
+		return ERR_OK;
+
+	/* `cratond init` may have shortened the period just before the gate opened. */
+	enum err err = grace_get(directory, &grace);
+	if (err == ERR_OK)
+		err = check_idle(directory, &is_idle);
+	if (is_idle)
+		err = grace_end_longer(directory, &grace);
+
+	return err == ERR_OK ? switch_on(directory) : err;
 }
 
 /* Postpones the expiry of all destroyed objects and slots until at least a whole grace period from

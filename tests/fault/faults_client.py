@@ -47,8 +47,8 @@ def greedy_client(world, dice):
         raise Trouble("the greedy client could store no object")
     calls = run_greedy(cluster, "press", PRESS_SECONDS)
     cleared = run_greedy(cluster, "clear")
-    if world.owner:     # With --resident, the cluster has keep-destroyed, so the destroyed objects would still fill the disks.
-        world.owner.purge("craton")
+    # The destroyed objects would still fill the disks.
+    run([cluster.craton, "slot", "purge", "craton", "--yes", "--socket", cluster.with_tokens()[0].path("socket")])
     world.detail = "stored=%d calls=%d" % (stored, calls)
     if cleared != stored:
         raise Trouble("the greedy client stored %d objects, and destroyed %d" % (stored, cleared))

@@ -142,7 +142,6 @@ class Owner:
     def start(self, folder, pace_us):
         self.cluster.await_open_gate()
         self.administer("slot", "set", "craton", "--software-keys", "allow")
-        self.administer("cluster", "set", "keep-destroyed", "1h")
         self.attach(self.keys, "craton")
 
         wrapper = self.cluster.network.inside(CLIENTS) if self.cluster.network else ()

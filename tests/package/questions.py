@@ -9,7 +9,6 @@ ANNOUNCING_WORDS = (
     (r"^Fingerprint", r"fingerprint"),
     (r"^Code", r"\bcodes?\b"),
     (r"^Share", r"\bshares\b"),
-    (r"^Keep destroyed keys", r"destroyed keys"),
     (r"^Require a login", r"\blogin\b"),
     (r"^Set a quota", r"\bquota\b"),
     (r"^User who starts", r"\buser\b(?! PIN)"),

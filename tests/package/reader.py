@@ -43,7 +43,7 @@ class Reader:
             return self.find_shown(match[1], FINGERPRINT)[:17] + "\n"
         if match := re.match(r"Code that (\w+) shows", question):
             return self.find_shown(match[1], CODE) + "\n"
-        if question.startswith(("Keep destroyed keys", "Require a login", "Set a quota", "User who starts", "Is the application a server")):
+        if question.startswith(("Require a login", "Set a quota", "User who starts", "Is the application a server")):
             return "\n"
         if "PIN" in question:
             return self.find_pin(question, command) + "\n"

@@ -397,7 +397,7 @@ const struct option_text command_option_texts[] = {
 	    "audit-retention 400d  how long the audit trail keeps a record\n" \
 	    "audit-size 256MiB     the most that the audit trail takes on each node\n" \
 	    "keep-destroyed 7d     destroyed keys and removed slots can be undeleted for so long " \
-	    "(s, m, h, d, w), or off (default); a shorter period takes effect only after the " \
+	    "(s, m, h, d, w), or off; a shorter period takes effect only after the " \
 	    "present one\n" \
 	    "layout standalone     status and checkup judge one server with its HSMs, or a " \
 	    "cluster (default)") \

@@ -18,8 +18,6 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#define SUGGESTED_PERIOD "7d"
-
 enum err setup_run_steps(struct setup *setup, setup_step *const *steps)
 {
 	enum err err = ERR_OK;
@@ -245,52 +243,31 @@ static enum err examine_host(struct setup *setup)
 	                                              examine_node, NULL });
 }
 
-/* ---- The grace period of a new cluster: --keep-destroyed, or the answer on a terminal; off
- * without either. It is a setting of the cluster, so the node gets it once it serves. */
-
-static enum err parse_period(struct setup *setup, const char *text)
-{
-	return cluster_setting_check(&cluster_settings[SETTING_KEEP_DESTROYED], text,
-	                             &setup->keep_destroyed_ms, &setup->complaint);
-}
+/* ---- --keep-destroyed. The node founds the cluster with the default period, and gets another one
+ * once it serves. */
 
 static enum err check_grace(struct setup *setup)
 {
 	const char *text = setup->options->keep_destroyed;
-	if (text && setup->options->is_settings_only)
+	uint64_t period_ms;
+	if (!text)
+		return ERR_OK;
+
+	if (setup->options->is_settings_only)
 		return complain(&setup->complaint, ERR_CONFIG,
 		                "--settings-only creates no cluster, and a restored one has the "
 		                "period of its backup; "
 		                "leave out --keep-destroyed");
-	return text ? parse_period(setup, text) : ERR_OK;
-}
-
-/* The end of the terminal's input counts as the suggested answer, so the loop ends. */
-static enum err ask_grace(struct setup *setup)
-{
-	char answer[64];
-	if (!setup->is_founder || setup->options->keep_destroyed || !setup_has_terminal())
-		return ERR_OK;
-	for (;;) {
-		setup_ask("Keep destroyed keys so that they can be undeleted (such as 24h, 30d, or "
-		          "off)",
-		          SUGGESTED_PERIOD, answer, sizeof answer);
-		if (parse_period(setup, answer) == ERR_OK)
-			break;
-		fprintf(stderr, "%s\n", setup->complaint.text);
-	}
-	*setup->complaint.text = '\0';
-	return ERR_OK;
+	return cluster_setting_check(&cluster_settings[SETTING_KEEP_DESTROYED], text, &period_ms,
+	                             &setup->complaint);
 }
 
 static enum err set_grace(struct setup *setup)
 {
-	const struct cluster_setting *setting = &cluster_settings[SETTING_KEEP_DESTROYED];
-	char text[QUANTITY_TEXT_SIZE];
-	if (!setup->keep_destroyed_ms)
+	const char *text = setup->options->keep_destroyed;
+	if (!text)
 		return ERR_OK;
-	return setup_set_cluster(setup, setting->name,
-	                         cluster_setting_format(setting, setup->keep_destroyed_ms, text));
+	return setup_set_cluster(setup, cluster_settings[SETTING_KEEP_DESTROYED].name, text);
 }
 
 /* ---- the node's files */
@@ -343,7 +320,6 @@ static enum err prepare_node(struct setup *setup)
 		                              setup_check_second,   setup_create_softhsm,
 		                              setup_check_token,    NULL };
 	static setup_step *const write[] = {
-		ask_grace,
 		setup_write_pin,
 		setup_open_sandbox,
 		setup_write_second_pin,
@@ -353,8 +329,8 @@ static enum err prepare_node(struct setup *setup)
 		NULL,
 	};
 	static setup_step *const resume_member[] = { setup_locate_authority, setup_adopt_settings,
-		                                     setup_forbid_copying,   ask_grace,
-		                                     setup_open_sandbox,     NULL };
+		                                     setup_forbid_copying, setup_open_sandbox,
+		                                     NULL };
 	const char *option = setup->config.file ? setup_compare_settings(setup) : NULL;
 	if (setup_is_member(setup) && setup_needs_move(setup))
 		return setup_begin_move(setup) == ERR_OK ? setup_run_steps(setup, resume_member)

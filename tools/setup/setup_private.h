@@ -223,10 +223,6 @@ struct setup {
 	/* The name of the first administrator, for whom `init` writes admin.conf. */
 	char admin[IDENTITY_NAME_MAX + 1];
 
-	/* The time for which the new cluster keeps destroyed keys so that they can be undeleted, in
-	 * milliseconds. 0 turns that off. Only `init` sets it. */
-	uint64_t keep_destroyed_ms;
-
 	/* The error message of the step that has failed. */
 	struct complaint complaint;
 };

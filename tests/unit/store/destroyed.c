@@ -279,6 +279,48 @@ static void purge_of_the_cluster_lets_a_shorter_period_take_effect(void)
 	world_end(&world);
 }
 
+/* Returns the period of an existing cluster after the version gate has opened. */
+static uint64_t open_gate_with(const char *chosen, uint64_t objects_max)
+{
+	world_begin_with_slot(&world);
+	world_setting(&world, SETTING_CLUSTER, "0123456789abcdef");
+	world_setting(&world, SETTING_LEVEL, "6");
+	if (chosen)
+		world_setting(&world, "keep-destroyed", chosen);
+	set_quota(objects_max);
+
+	world_setting(&world, SETTING_LEVEL, "7");
+	uint64_t period_ms = read_status().period_ms;
+	end_checked();
+	return period_ms;
+}
+
+static void gate_switches_the_period_on_unless_the_owner_has_chosen_or_set_a_quota(void)
+{
+	CHECK_EQUAL(open_gate_with(nullptr, 0), 7 * QUANTITY_DAY_MS);
+	CHECK_EQUAL(open_gate_with(nullptr, 100), 0);
+	CHECK_EQUAL(open_gate_with("off", 0), 0);
+	CHECK_EQUAL(open_gate_with("1h", 0), 60 * MINUTE_MS);
+}
+
+static void shorter_period_takes_effect_at_once_only_in_an_empty_cluster(void)
+{
+	begin_with_period("7d");
+	world_setting(&world, "keep-destroyed", "2h");
+	world_setting(&world, SETTING_LEVEL, "7");
+	CHECK_EQUAL(read_status().period_ms, 120 * MINUTE_MS);
+	world_setting(&world, "keep-destroyed", "1h");
+	CHECK_EQUAL(read_status().period_ms, 60 * MINUTE_MS);
+
+	create_objects(1, 1, "key");
+	world_setting(&world, "keep-destroyed", "1m");
+	CHECK_EQUAL(read_status().period_ms, 60 * MINUTE_MS);
+	destroy_object(1);
+	world_setting(&world, "keep-destroyed", "off");
+	CHECK_EQUAL(read_status().period_ms, 60 * MINUTE_MS);
+	end_checked();
+}
+
 /* ---- slots */
 
 static void removed_slot_is_closed_to_events_and_comes_back_with_its_logins_ended(void)
@@ -740,6 +782,8 @@ TESTS("store destroyed", SAY(destroyed_objects_vanish_and_come_back_together_wit
       SAY(kept_objects_count_towards_the_quota_until_they_are_purged_or_expire),
       SAY(wrong_clocks_advance_the_period_by_one_step_for_each_leap),
       SAY(shorter_period_takes_effect_after_the_earlier_one),
+      SAY(gate_switches_the_period_on_unless_the_owner_has_chosen_or_set_a_quota),
+      SAY(shorter_period_takes_effect_at_once_only_in_an_empty_cluster),
       SAY(purge_of_the_cluster_lets_a_shorter_period_take_effect),
       SAY(removed_slot_is_closed_to_events_and_comes_back_with_its_logins_ended),
       SAY(new_owner_of_a_slot_gets_no_key_of_the_old_one),

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #define LOOPBACK "127.0.0.1"
-#define KEEP_DESTROYED "7d"
 
 /* The pause before `member add` is repeated while it waits for approval. */
 #define VOTES_POLL_MS 2000
@@ -180,8 +179,6 @@ static enum err found_cluster(struct standalone *server, struct standalone_node 
 		subcommand_add_option(&init, "--admin", "root");
 	if (is_restored)
 		subcommand_add(&init, "--settings-only");
-	else
-		subcommand_add_option(&init, "--keep-destroyed", KEEP_DESTROYED);
 
 	enum err err = create_authority(server);
 	if (err == ERR_OK)
