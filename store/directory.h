@@ -42,6 +42,7 @@ enum outcome {
 	OUTCOME_SOFTWARE_KEY, /* the slot refuses new stored keys (slot_limits.refuses_software_keys) */
 	OUTCOME_NEEDS_ROOT,  /* it would bring an administrator closer to resident keys (store/apply/holdings.h) */
 	OUTCOME_ID_TAKEN,    /* another object of the slot has the KMIP identifier (store/apply/kmip_names.h) */
+	OUTCOME_SUPERSEDED,  /* the cluster was restored elsewhere, and accepts no changes (store/cluster/superseded.h) */
 };
 
 struct request_record {

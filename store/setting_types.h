@@ -43,6 +43,10 @@
  * (store/transfer/refounding.h). Without this setting the era is 0. */
 #define SETTING_ERA "era"
 
+/* The later era in which this cluster was restored or recovered elsewhere, as a u64. While the
+ * setting exists, the cluster accepts no changes (store/cluster/superseded.h). */
+#define SETTING_SUPERSEDED "superseded"
+
 /* The time at which the last saved or restored backup was taken, as wall clock milliseconds in
  * decimal. */
 #define SETTING_BACKUP "backup"
@@ -50,6 +54,9 @@
 /* The record of how far the latest backup goes in the log. The value is the four fields of struct
  * backup_mark (store/cluster/backup_mark.h), each as a u64. */
 #define SETTING_BACKUP_MARK "backup-mark"
+
+/* The log index of the backup before the latest one, as a u64 (store/cluster/backup_mark.h). */
+#define SETTING_SECOND_BACKUP "backup-second"
 
 /* A prefix, followed by a hash that identifies a backup job (node/admin/backup_failures.h), in
  * decimal. The value is a BackupFailure message, or empty after the job has saved a backup. */
@@ -127,6 +134,11 @@
  * UsageCounted event, so that no use of a key is counted twice. It consists of two u64: the random
  * id of the event's series, and the event's number in that series. */
 #define SETTING_USAGE "usage."
+
+/* A prefix, followed by a member's id in decimal. The value is a log index in decimal. The member
+ * has applied all destructions up to it, and reported its earlier uses of keys
+ * (store/object/partition.h). */
+#define SETTING_CONFIRMED "confirmed."
 
 /* A prefix, followed by a member's id in decimal. The value describes the program that the member
  * runs, as "LEVEL VERSION TIME". LEVEL is the highest format level that the program knows, in

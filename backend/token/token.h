@@ -70,6 +70,10 @@ struct token_config {
 	/* The id (32 bytes) of the domain to use if the token has several (domain_list.h). If this
 	 * is NULL or the token lacks that domain, the one with the highest number is used. */
 	const uint8_t *preferred_domain;
+
+	/* The places where a command records wrong SO PINs (common/base/pin/so_pin_record.h). Each
+	 * may be NULL. Only the functions that log in as the SO read them. */
+	const char *state_folder, *settings_file;
 };
 
 /* Loads the module, selects the token and logs in, so that sessions can be borrowed. The caller

@@ -245,6 +245,7 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 	case OUTCOME_ID_TAKEN:
 		return CKR_CRATON_ID_TAKEN;
 	case OUTCOME_SOFTWARE_KEY:
+	case OUTCOME_SUPERSEDED:
 		return CKR_TOKEN_WRITE_PROTECTED;
 	case OUTCOME_NEEDS_ROOT:
 	case OUTCOME_STALE:

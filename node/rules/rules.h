@@ -16,6 +16,7 @@
 struct asker {
 	Craton__Role role;       /* what the ticket says: ROLE_NONE, ROLE_USER, ROLE_SO */
 	bool read_only;          /* the client has less than all rights: like a session without CKF_RW_SESSION, it changes no token object */
+	bool lacks_login;        /* the client is not logged in, and the slot requires that to change token objects */
 };
 
 /* Making. Each gives the whole list of virtual attributes of a new object: template, defaults, and what

@@ -23,6 +23,12 @@ struct slot_limits {
 	 * were created with CKA_DERIVE (node/rules/derivation.h). The node that derives checks
 	 * this. */
 	bool refuses_copying;
+
+	/* True if `requires_login` holds only for token objects. */
+	bool spares_session_objects;
+
+	/* The settings that were chosen, as bits of Craton__SlotChoice (store/slot/choices.h). */
+	uint32_t choices;
 };
 
 /* An amount that counts against a quota: a number of token objects, and the sum of their packed

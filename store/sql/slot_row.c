@@ -48,6 +48,8 @@ enum err slot_pack(const struct slot_record *slot, const struct slot_access *acc
 	state.requires_login = slot->limits.requires_login;
 	state.refuses_software_keys = slot->limits.refuses_software_keys;
 	state.refuses_copying = slot->limits.refuses_copying;
+	state.spares_session_objects = slot->limits.spares_session_objects;
+	state.choices = slot->limits.choices;
 	state.objects = slot->usage.objects;
 	state.bytes = slot->usage.bytes;
 	return wire_pack_into(&state.base, out) ? ERR_OK : ERR_NO_MEMORY;
@@ -70,7 +72,7 @@ bool slot_unpack(const void *body, size_t size, struct slot_record *out, struct 
 		out->life = state->life;
 		out->undeleted_index = state->undeleted_index;
 		out->limits = (struct slot_limits){ state->objects_max, state->bytes_max, state->requires_login, state->refuses_software_keys,
-		                                    state->refuses_copying };
+		                                    state->refuses_copying, state->spares_session_objects, state->choices };
 		out->usage = (struct slot_usage){ state->objects, state->bytes };
 		out->so_logins = state->so_logins ? state->so_logins : state->generation;
 		out->user_logins = state->user_logins ? state->user_logins : state->generation;

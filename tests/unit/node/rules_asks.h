@@ -4,10 +4,10 @@
 #include "tests/check.h"
 #include <string.h>
 
-__attribute__((unused)) static const struct asker user = { CRATON__ROLE__ROLE_USER, false };
-__attribute__((unused)) static const struct asker reading_user = { CRATON__ROLE__ROLE_USER, true };
-__attribute__((unused)) static const struct asker anyone = { CRATON__ROLE__ROLE_NONE, false };
-__attribute__((unused)) static const struct asker so = { CRATON__ROLE__ROLE_SO, false };
+__attribute__((unused)) static const struct asker user = { CRATON__ROLE__ROLE_USER, false, false };
+__attribute__((unused)) static const struct asker reading_user = { CRATON__ROLE__ROLE_USER, true, false };
+__attribute__((unused)) static const struct asker anyone = { CRATON__ROLE__ROLE_NONE, false, false };
+__attribute__((unused)) static const struct asker so = { CRATON__ROLE__ROLE_SO, false, false };
 __attribute__((unused)) static const struct id id = { { 0xab, 1 } }, other_id = { { 0xcd, 2 } };
 
 #define P256 "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07", 10
