@@ -8,6 +8,7 @@
 #include "store/event.h"
 #include "store/approval/approval_private.h"
 #include "store/cluster/backup_mark.h"
+#include "store/cluster/superseded.h"
 #include "store/parts.h"
 #include "store/repair.h"
 #include "store/object/retention.h"
@@ -92,6 +93,21 @@ static enum err apply_in_time(struct directory *directory, const Craton__Event *
 	return apply_and_record(directory, event, record);
 }
 
+/* Applies the event, unless it is a change of a cluster that was restored elsewhere. */
+static enum err apply_in_era(struct directory *directory, const Craton__Event *event,
+                             struct request_record *record)
+{
+	bool is_refused;
+	enum err err = superseded_judge_event(directory, event, &is_refused);
+	if (err != ERR_OK)
+		return err;
+	if (!is_refused)
+		return apply_in_time(directory, event, record);
+
+	record->outcome = OUTCOME_SUPERSEDED;
+	return ERR_OK;
+}
+
 /* Applies `event`, which is NULL if the entry cannot be unpacked. */
 static enum err apply_event(struct directory *directory, const struct committed *entry,
                             const Craton__Event *event, struct request_record *record)
@@ -101,7 +117,7 @@ static enum err apply_event(struct directory *directory, const struct committed 
 	if (event && event->level > EVENT_LEVEL)
 		err = refuse_to_guess(entry, event);
 	else if (event)
-		err = apply_in_time(directory, event, record);
+		err = apply_in_era(directory, event, record);
 
 	if (err == ERR_OK && record->outcome == OUTCOME_MALFORMED)
 		log_warn("store", "invalid log entry ignored index=%llu kind=%d",

@@ -249,6 +249,8 @@ static enum err write_all(struct directory *directory, const struct members *mem
 		err = backup_mark_note_restore(directory);
 	if (err == ERR_OK)
 		err = write_decimal(directory, SETTING_ERA, refounding->era);
+	if (err == ERR_OK)
+		err = table_setting_remove(directory, SETTING_SUPERSEDED);
 
 	if (err == ERR_OK)
 		err = write_times(directory, refounding);

@@ -4,6 +4,7 @@
 #include "common/base/terminal/advice.h"
 #include "node/left_behind.h"
 #include "node/reconcile/founding.h"
+#include "store/cluster/superseded.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -158,6 +159,15 @@ static enum err find_owner(struct recovery *recovery, struct complaint *mismatch
 	                            &refound->complaint);
 }
 
+/* A failure must not prevent the recovery: the number matters only after a wrong clock. */
+static void note_later_era(struct recovery *recovery)
+{
+	uint64_t era;
+	if (directory_read_later_era(recovery->refound.directory, &era) == ERR_OK &&
+	    era > recovery->later_era)
+		recovery->later_era = era;
+}
+
 enum err recovery_read_folder(struct recovery *recovery)
 {
 	struct refound *refound = &recovery->refound;
@@ -177,6 +187,8 @@ enum err recovery_read_folder(struct recovery *recovery)
 		err = open_directory(recovery);
 	if (err == ERR_OK)
 		err = replay_log(recovery);
+	if (err == ERR_OK)
+		note_later_era(recovery);
 	if (err == ERR_OK)
 		err = list_members(recovery);
 	bool is_witness = recovery->self && recovery->self->is_witness;

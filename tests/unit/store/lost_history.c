@@ -1,5 +1,6 @@
 /* A restore turns the directory back, but applications keep what the lost history gave them: slot
  * ids, tickets, indexes. */
+#include "store/cluster/superseded.h"
 #include "store/transfer/refounding.h"
 #include "store/transfer/transfer.h"
 #include "tests/check.h"
@@ -212,7 +213,70 @@ static void era_of_the_future_is_followed_by_higher_ones(void)
 	CU_ASSERT(choose_era(0, 500, -7) > 500 + lost_entries);
 }
 
-TESTS("store: lost_history", SAY(new_slot_has_no_id_of_a_lost_one),
+static void report_era(struct world *world, uint64_t era)
+{
+	struct request_record record;
+	Craton__Tick tick = CRATON__TICK__INIT;
+	Craton__Event event = CRATON__EVENT__INIT;
+	event.change_case = CRATON__EVENT__CHANGE_TICK;
+	event.tick = &tick;
+	event.later_era = era;
+	CHECK_EQUAL(world_do(world, &event, &record), OUTCOME_DONE);
+}
+
+static enum outcome create_key(struct world *world, unsigned number)
+{
+	return world_create(world, object_make(1, number, "key", CKO_SECRET_KEY, true));
+}
+
+static uint64_t read_later_era(struct world *world)
+{
+	uint64_t era = 1;
+	CHECK_EQUAL(directory_read_later_era(world->directory, &era), ERR_OK);
+	return era;
+}
+
+static void later_era_ends_changes_until_a_recovery(void)
+{
+	struct request_record record;
+	Craton__SlotLoggedOut logout = CRATON__SLOT_LOGGED_OUT__INIT;
+	Craton__Event revocation = CRATON__EVENT__INIT;
+	logout.slot = 1;
+	revocation.change_case = CRATON__EVENT__CHANGE_SLOT_LOGGED_OUT;
+	revocation.slot_logged_out = &logout;
+
+	begin();
+	refound(&lost, NOW_US);
+	report_era(&lost, NOW_US);
+	CHECK_EQUAL(create_key(&lost, 1), OUTCOME_DONE);
+
+	report_era(&lost, NOW_US + SECOND_US);
+	world_reopen(&lost);
+	CHECK_EQUAL(read_later_era(&lost), NOW_US + SECOND_US);
+	CHECK_EQUAL(create_key(&lost, 2), OUTCOME_SUPERSEDED);
+	CHECK_EQUAL(world_destroy(&lost, 1, 1), OUTCOME_SUPERSEDED);
+	CHECK_EQUAL(world_init_token(&lost, 1), OUTCOME_SUPERSEDED);
+	CHECK_EQUAL(world_count(&lost), 1);
+	CHECK_EQUAL(world_do(&lost, &revocation, &record), OUTCOME_DONE);
+	CHECK_EQUAL(world_setting(&lost, SETTING_BACKUP, "1"), OUTCOME_DONE);
+
+	refound(&lost, NOW_US + DAY_US);
+	CHECK_EQUAL(read_later_era(&lost), 0);
+	CHECK_EQUAL(create_key(&lost, 2), OUTCOME_DONE);
+	end();
+}
+
+static void later_era_is_ignored_until_the_gate_opens(void)
+{
+	begin();
+	report_era(&lost, NOW_US);
+	CHECK_EQUAL(read_later_era(&lost), 0);
+	CHECK_EQUAL(create_key(&lost, 1), OUTCOME_DONE);
+	end();
+}
+
+TESTS("store: lost_history", SAY(later_era_ends_changes_until_a_recovery),
+      SAY(later_era_is_ignored_until_the_gate_opens), SAY(new_slot_has_no_id_of_a_lost_one),
       SAY(two_restores_of_one_backup_give_different_ids),
       SAY(removed_slot_of_this_era_keeps_its_id),
       SAY(restored_cluster_counts_as_before_until_the_gate_opens),
