@@ -1,6 +1,7 @@
 /* The checks of the safeguards that the cluster's own records show. Each adds to the findings that
  * checkup.c has placed under it. */
 #include "common/base/text/quantity.h"
+#include "common/base/revealing.h"
 #include "common/cryptoki/mechanism/disclosure.h"
 #include "common/status/approvers.h"
 #include "common/status/standalone.h"
@@ -309,7 +310,18 @@ static void check_token_level(struct checkup *checkup, const struct view_member 
 {
 	const char *level = view_find_protection(checkup->view, member);
 	const char *name = member->answer.name;
-	if (strcmp(level, "user") == 0)
+
+	/* The finding token_reveals_keys reports a node that runs. */
+	if (strcmp(level, REVEALING_NAME) == 0 && member->is_running &&
+	    (member->vitals.numbers[VITAL_DISCLOSURE] & (DISCLOSURE_DERIVES | DISCLOSURE_SHORTENS)))
+		return;
+
+	if (strcmp(level, REVEALING_NAME) == 0)
+		checkup_add_line(checkup, CHECKUP_WARNING, "see " DISCLOSURE_PAGE,
+		                 "the token of node %s has the level " REVEALING_NAME
+		                 ", so root on its host can read every key",
+		                 name);
+	else if (strcmp(level, "user") == 0)
 		checkup_add_line(checkup, CHECKUP_WARNING,
 		                 "`cratond -c FILE domain check` on its host shows what the token "
 		                 "lacks; see \"Protection levels\" in protection.md",
