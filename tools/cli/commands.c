@@ -20,6 +20,7 @@ const struct option_text command_option_texts[] = {
 	  "the slot, by id or label; default: that of the URI or the settings, or the only one" },
 	{ "key offered", "slot", "SLOT", "only the keys that are offered to this slot" },
 	{ "key attach", "id", "HEX", "only the key with this CKA_ID" },
+	{ "key attach", "force", NULL, "attach the key beside another with the same label and id" },
 	{ "key detach", "all", NULL, "all resident keys of the slot" },
 	{ "key rotate", "due", NULL,
 	  "only if the key's period has ended; without LABEL, all such keys of the slot" },
@@ -42,6 +43,10 @@ const struct option_text command_option_texts[] = {
 	{ "key import", "force", NULL,
 	  "replace the key's certificate by an older one, or by one that is not valid now; with "
 	  "--all, also add objects whose names are taken" },
+	{ "key import", "yes", NULL,
+	  "with --all, bring back the objects that were destroyed in the slot" },
+	{ "key import", "skip-destroyed", NULL,
+	  "with --all, leave out the objects that were destroyed in the slot; the default" },
 	{ "key import", "format", "raw|hex|base64",
 	  "how to read the file of an AES or HMAC key; default: by its content" },
 	{ "key import", "type", "TYPE",
@@ -252,8 +257,7 @@ const struct option_text command_option_texts[] = {
 	    "With --type, FILE is an AES or HMAC key. The key is sensitive and non-extractable.\n" \
 	    "With --all and --from-module, each object of the token is copied as it is; exits " \
 	    "with 1 unless the slot then has all that were not skipped.\n" \
-	    "It names each key that was destroyed in the slot, and on a terminal asks before it " \
-	    "brings such keys back.\n" \
+	    "It skips the keys and certificates that were destroyed in the slot.\n" \
 	    "If the command is interrupted, run it again.") \
 	ROW(key_export_run, PLAIN, "key export", "KEY", \
 	    KEY_OPTIONS " for force format oaep-hash oaep-on-host output to-config to-module " \
@@ -266,7 +270,8 @@ const struct option_text command_option_texts[] = {
 	    "list the keys that the members offer from their tokens", \
 	    "Root offers a key with `cratond offer`, on each node that holds it. For " \
 	    "administrators; it needs no PIN.") \
-	ROW(key_attach_run, PLAIN, "key attach", "[KEY]", "all conf id identity member slot", \
+	ROW(key_attach_run, PLAIN, "key attach", "[KEY]", \
+	    "all conf force id identity member slot", \
 	    "let a slot use an offered key, which stays in the members' tokens", \
 	    KEY_NAMES " For administrators; it needs no PIN.\n" \
 	              "The label, id and certificates come from the first member by name that " \
@@ -278,8 +283,7 @@ const struct option_text command_option_texts[] = {
 	ROW(key_detach_run, PLAIN, "key detach", "[KEY]", "all conf slot yes", \
 	    "take a resident key out of its slot; it stays in the members' tokens", \
 	    KEY_NAMES " For administrators; it needs no PIN.\n" \
-	              "Applications lose the key at once. On a terminal it asks for " \
-	              "confirmation.") \
+	              "Applications lose the key at once. Asks for confirmation on the terminal.") \
 	ROW(key_list_run, PLAIN, "key list", NULL, KEY_OPTIONS, \
 	    "list the keys with their state, creation and last use", \
 	    "An administrator or auditor needs no PIN, and sees all slots. A client sees its " \

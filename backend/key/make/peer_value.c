@@ -7,6 +7,13 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
+#include <stdlib.h>
+
+/* A group without a known order is searched for subgroups whose order is a prime below this. */
+constexpr unsigned SMALL_PRIME_LIMIT = 1 << 20;
+
+/* If such primes make up more bits of prime - 1, the group is too weak for any key. */
+constexpr int SMOOTH_BITS_MAX = 256;
 
 /* Returns true if the Diffie-Hellman public `value` lies between 2 and prime - 2 (SP 800-56A,
  * 5.6.2.3.1). With 0, 1 or prime - 1, the shared secret would be predictable. */
@@ -21,11 +28,8 @@ static bool is_public_value(const BIGNUM *value, const BIGNUM *prime)
 }
 
 /* Returns the order of the key's group if OpenSSL knows that group, and otherwise NULL. */
-static BIGNUM *find_named_order(const BIGNUM *prime, const Craton__Object *base)
+static BIGNUM *find_named_order(const BIGNUM *prime, const BIGNUM *generator)
 {
-	struct attribute_list attributes = object_list(base);
-	struct bytes encoded = attribute_list_bytes(&attributes, CKA_BASE);
-	BIGNUM *generator = BN_bin2bn(encoded.data, (int)encoded.size, NULL);
 	OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
 
 	EVP_PKEY *group = NULL;
@@ -39,7 +43,6 @@ static BIGNUM *find_named_order(const BIGNUM *prime, const Craton__Object *base)
 
 	EVP_PKEY_free(group);
 	OSSL_PARAM_BLD_free(builder);
-	BN_free(generator);
 	ERR_clear_error();
 	return order;
 }
@@ -56,23 +59,114 @@ static bool has_order(const BIGNUM *value, const BIGNUM *order, const BIGNUM *pr
 	return is_member;
 }
 
+/* The small prime factors of a number, each as often as it divides the number. */
+struct small_factors {
+	BN_ULONG list[SMOOTH_BITS_MAX];
+	size_t count;
+	BIGNUM *product;
+};
+
+static bool divide_out(BIGNUM *number, BN_ULONG prime, struct small_factors *factors)
+{
+	while (BN_mod_word(number, prime) == 0) {
+		if (!BN_mul_word(factors->product, prime) ||
+		    BN_num_bits(factors->product) > SMOOTH_BITS_MAX)
+			return false;
+
+		factors->list[factors->count++] = prime;
+		BN_div_word(number, prime);
+	}
+	return true;
+}
+
+/* Moves the small factors of `number`, which is not 0, into `factors`. Returns false if they exceed
+ * SMOOTH_BITS_MAX, or if memory runs out. */
+static bool split_small_factors(BIGNUM *number, struct small_factors *factors)
+{
+	bool *is_composite = calloc(SMALL_PRIME_LIMIT, sizeof *is_composite);
+	bool is_good = is_composite && BN_one(factors->product);
+
+	for (uint64_t prime = 2; is_good && prime < SMALL_PRIME_LIMIT; prime++) {
+		if (is_composite[prime])
+			continue;
+
+		for (uint64_t multiple = prime * prime; multiple < SMALL_PRIME_LIMIT;
+		     multiple += prime)
+			is_composite[multiple] = true;
+		is_good = divide_out(number, (BN_ULONG)prime, factors);
+	}
+
+	free(is_composite);
+	return is_good;
+}
+
+/* Reduces factors->product to the order of `element`, which divides it. */
+static bool reduce_to_order(const BIGNUM *element, const BIGNUM *prime,
+                            struct small_factors *factors)
+{
+	for (size_t i = 0; i < factors->count; i++) {
+		BN_div_word(factors->product, factors->list[i]);
+		if (!has_order(element, factors->product, prime) &&
+		    !BN_mul_word(factors->product, factors->list[i]))
+			return false;
+	}
+	return true;
+}
+
+/* The generator's order cannot be computed, but its small factors can. Returns false if the order
+ * of `value` has a further small factor, which no power of the generator has. */
+static bool has_no_foreign_factor(const BIGNUM *value, const BIGNUM *prime, const BIGNUM *generator)
+{
+	BN_CTX *context = BN_CTX_new();
+	BIGNUM *rough = BN_dup(prime);
+	BIGNUM *power = BN_new();
+	struct small_factors factors = { .product = BN_new() };
+
+	bool is_good = context && rough && power && generator && factors.product &&
+	               BN_sub_word(rough, 1) && split_small_factors(rough, &factors);
+
+	/* With the factor 2 alone, the prime is as good as a safe one. */
+	if (is_good && factors.count > 1)
+		is_good = BN_mod_exp(power, generator, rough, prime, context) &&
+		          reduce_to_order(power, prime, &factors) &&
+		          BN_mod_exp(power, value, rough, prime, context) &&
+		          has_order(power, factors.product, prime);
+
+	BN_free(factors.product);
+	BN_free(power);
+	BN_free(rough);
+	BN_CTX_free(context);
+	return is_good;
+}
+
+static BIGNUM *read_number(const Craton__Object *base, CK_ATTRIBUTE_TYPE type)
+{
+	struct attribute_list attributes = object_list(base);
+	struct bytes encoded = attribute_list_bytes(&attributes, type);
+
+	return BN_bin2bn(encoded.data, (int)encoded.size, NULL);
+}
+
 /* Returns false if `value` is known to lie outside the key's subgroup. A value of small order would
  * reveal the private key modulo that order (RFC 2785). An X9.42 key states its subgroup's order. A
- * CKK_DH key does not, so the value is checked only in a group that OpenSSL knows by name, such as
+ * CKK_DH key does not, so the order is known only in a group that OpenSSL knows by name, such as
  * those of RFC 5114. A group with a safe prime needs no check, because its only values of small
  * order are 1 and prime - 1, which is_public_value rejects. */
 static bool is_in_subgroup(const BIGNUM *value, const BIGNUM *prime, const Craton__Object *base)
 {
-	const Craton__Attribute *subprime = object_get(base, CKA_SUBPRIME);
-	BIGNUM *order;
-	if (subprime)
-		order = BN_bin2bn(subprime->value.data, (int)subprime->value.len, NULL);
-	else
-		order = find_named_order(prime, base);
+	bool has_subprime = object_get(base, CKA_SUBPRIME) != nullptr;
+	BIGNUM *generator = read_number(base, CKA_BASE);
+	BIGNUM *order = has_subprime ? read_number(base, CKA_SUBPRIME)
+	                             : find_named_order(prime, generator);
 
-	bool needs_check = subprime || (order && BN_num_bits(order) < BN_num_bits(prime) - 1);
-	bool is_member = !needs_check || has_order(value, order, prime);
+	bool is_member = true;
+	if (!has_subprime && !order)
+		is_member = has_no_foreign_factor(value, prime, generator);
+	else if (has_subprime || BN_num_bits(order) < BN_num_bits(prime) - 1)
+		is_member = has_order(value, order, prime);
+
 	BN_free(order);
+	BN_free(generator);
 	return is_member;
 }
 

@@ -43,7 +43,7 @@ def run_offers(w):
     w.succeed(f"craton key detach demo --slot owned --yes --json {ADMIN}")
     w.fail(f"craton key detach none --slot owned --yes {ADMIN}")
     w.succeed(f"craton key attach --all --slot owned --json {ADMIN}")
-    w.succeed(f"craton key detach --all --slot owned --json {ADMIN}")
+    w.succeed(f"craton key detach --all --yes --slot owned --json {ADMIN}")
 
     w.names["offer"] = json.loads(w.succeed(f"cratond offers --json {NODE}"))["offers"][-1]["name"]
     w.succeed(f"cratond withdraw {{offer}} --yes --json {NODE}")

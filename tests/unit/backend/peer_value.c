@@ -28,7 +28,7 @@ static void becomes(CK_MECHANISM mechanism, Craton__Object *base, CK_RV rv, cons
 	peer_value_finish(&peer);
 }
 
-/* p = 0x10001. */
+/* p = 0x10001, and the key lacks its generator. */
 static void a_diffie_hellman_value_is_a_number_of_its_group(void)
 {
 	static const struct {
@@ -110,6 +110,36 @@ static void value_outside_the_subgroup_is_refused_unless_the_prime_is_safe(void)
 	check_published_group("ffdhe2048", CKR_OK);
 }
 
+static void check_value(Craton__Object *base, const char *value, CK_RV rv)
+{
+	CK_MECHANISM mechanism = { CKM_DH_PKCS_DERIVE, (void *)value, strlen(value) };
+
+	becomes(mechanism, base, rv, value, strlen(value));
+}
+
+/* The prime is 2 * 9 * 1048573 * q + 1, with the prime q = 2147483489. The generator has the order
+ * 3q. */
+static void value_of_small_order_is_refused_in_an_unnamed_group(void)
+{
+	Craton__Object base = base_with(CKA_PRIME, "\x8f\xff\xe4\x4d\x20\x21\x8b", 7);
+	const char *generator = "\x3a\xa1\x71\xa9\x72\x2b\x6c";
+	CHECK_EQUAL(
+		object_set_value(&base, CKA_BASE, (struct bytes){ generator, strlen(generator) }),
+		CKR_OK);
+
+	/* The orders 3q and q, which an honest peer's value has. */
+	check_value(&base, generator, CKR_OK);
+	check_value(&base, "\x17\xbe\x11\x99\x45\xfc\x54", CKR_OK);
+
+	/* The orders 9, 1048573 and 1048573q. */
+	check_value(&base, "\x7a\xac\x81\xba\x8b\xca\x66", CKR_MECHANISM_PARAM_INVALID);
+	check_value(&base, "\x6b\x87\x07\x1c\xb3\xe8\xb2", CKR_MECHANISM_PARAM_INVALID);
+	check_value(&base, "\x17\x17\x91\x49", CKR_MECHANISM_PARAM_INVALID);
+
+	struct attribute_list list = object_list(&base);
+	attribute_list_finish(&list);
+}
+
 static void a_point_is_raw_and_not_compressed(void)
 {
 	uint8_t raw[67] = { 4, 65 }, compressed[33];
@@ -138,4 +168,5 @@ static void a_point_is_raw_and_not_compressed(void)
 TESTS("backend: peer value", SAY(a_diffie_hellman_value_is_a_number_of_its_group),
       SAY(value_outside_the_named_subgroup_is_refused),
       SAY(value_outside_the_subgroup_is_refused_unless_the_prime_is_safe),
+      SAY(value_of_small_order_is_refused_in_an_unnamed_group),
       SAY(a_point_is_raw_and_not_compressed))

@@ -176,9 +176,40 @@ static void name_of_different_keys_needs_a_choice(void)
 	CHECK_SENT("");
 
 	runner_check("key attach root --slot ca --id 0A", 0, "1 key has only one holder");
-	runner_check("key attach root --slot ca --member b", 0, "a does not serve key root");
-	runner_check("key attach --slot ca --identity 000100000000", 0, "has another key root");
-	CHECK_SENT("a:3-3 b:2-2 a:1-1 ");
+	runner_check("key attach root --slot ca --identity 000200000000", 0,
+	             "a does not serve key root");
+	CHECK_EQUAL(runner_run("key attach --slot ca --identity 000100000000"), 1);
+	CHECK_SENT("a:3-3 b:2-2 ");
+
+	CHECK_EQUAL(runner_run("key attach --slot ca --identity 000100000000 --force"), 0);
+	CHECK_SENT("a:1-1 ");
+}
+
+/* The attached key's holder is away, so the label fits only the other member's key. */
+static void repeated_attach_takes_no_other_key_of_the_label(void)
+{
+	for (uint8_t other_id = 0; other_id <= 1; other_id++) {
+		fake_offers_reset();
+		fake_offers_add("", "root", 1);
+		fake_offers.is_attached[1] = true;
+		fake_offers_add("b", "root", 2)->id = other_id;
+
+		runner_check("key attach root --slot ca --json", 1, "\"result\":\"ambiguous\"");
+		CHECK_SENT("");
+	}
+
+	CHECK_EQUAL(runner_run("key attach root --slot ca --id 01"), 0);
+	CHECK_SENT("b:2-2 ");
+}
+
+static void uri_of_another_token_attaches_nothing(void)
+{
+	fake_offers_reset();
+	fake_offers_add("a", "root", 1)->id = 1;
+
+	CHECK_EQUAL(runner_run("key attach pkcs11:model=other;object=root --slot ca"), 1);
+	CHECK_EQUAL(runner_run("key attach --id pkcs11:token=other;id=%01 --slot ca"), 2);
+	CHECK_SENT("");
 }
 
 static void attach_all_leaves_out_namesakes_and_refused_keys(void)
@@ -204,7 +235,7 @@ static void attach_all_leaves_out_the_namesake_of_a_key_without_holders(void)
 	fake_offers.is_attached[1] = true;
 	fake_offers_add("b", "root", 2);
 
-	runner_check("key attach --all --slot ca", 1, "a different key has the same label and id");
+	runner_check("key attach --all --slot ca --json", 1, "\"result\":\"ambiguous\"");
 	CHECK_SENT("");
 }
 
@@ -312,7 +343,10 @@ static void detach_all_sends_batches(void)
 	add_many(101);
 	memset(fake_offers.is_attached, true, sizeof fake_offers.is_attached);
 
-	runner_check("key detach --all --slot ca", 0, "It stays in its tokens");
+	CHECK_EQUAL(runner_run("key detach --all --slot ca"), 1);
+	CHECK_SENT("");
+
+	runner_check("key detach --all --slot ca --yes", 0, "It stays in its tokens");
 	CHECK_SENT("detach:101-2 detach:1-1 ");
 }
 
@@ -323,12 +357,12 @@ static void detach_fails_while_the_act_of_one_batch_waits(void)
 	memset(fake_offers.is_attached, true, sizeof fake_offers.is_attached);
 	fake_offers.needs_approval = fake_offers.is_approved[1] = true;
 
-	runner_check("key detach --all --slot ca", 1, "stays attached while its act waits");
+	runner_check("key detach --all --slot ca --yes", 1, "stays attached while its act waits");
 	CHECK_SENT("detach:101-2 detach:1-1 ");
 	CU_ASSERT_PTR_NULL(strstr(runner_printed, "Key key-0002"));
 
 	fake_offers.is_approved[101] = true;
-	runner_check("key detach --all --slot ca", 0, "Key key-0002");
+	runner_check("key detach --all --slot ca --yes", 0, "Key key-0002");
 }
 
 TESTS_WITH("cli resident", fake_offers_start, fake_offers_stop,
@@ -342,6 +376,8 @@ TESTS_WITH("cli resident", fake_offers_start, fake_offers_stop,
            SAY(keys_known_to_be_equal_go_to_the_next_member_after_a_lost_reply),
            SAY(attach_ignores_the_list_of_a_member_without_majority),
            SAY(name_of_different_keys_needs_a_choice),
+           SAY(repeated_attach_takes_no_other_key_of_the_label),
+           SAY(uri_of_another_token_attaches_nothing),
            SAY(attach_all_leaves_out_namesakes_and_refused_keys),
            SAY(attach_all_leaves_out_the_namesake_of_a_key_without_holders),
            SAY(secret_key_that_turns_out_to_differ_is_never_attached),

@@ -58,7 +58,7 @@ static enum err parse_key(struct audit_selection *selection, const char *text,
 {
 	enum err err = key_name_parse(text, &selection->key, complaint);
 	if (err == ERR_OK)
-		err = slot_uri_check(&selection->key.uri, selection->options, URI_KEEPS_KEY,
+		err = slot_uri_check(&selection->key.uri, selection->options,
 		                     URI_BIT(URI_PIN_SOURCE), complaint);
 
 	selection->filter.objects = selection->objects;

@@ -340,6 +340,5 @@ COMMAND(key_destroy_run)(const struct options *options, struct complaint *compla
 	if (options->json && !options->yes)
 		return complain(complaint, ERR_USAGE,
 		                "key destroy: --json asks no question, so it needs --yes");
-	return key_lookup_run(options, CATALOG_CURRENT_MODULE, URI_ENDS_KEY, destroy_keys,
-	                      complaint);
+	return key_lookup_run(options, CATALOG_CURRENT_MODULE, destroy_keys, complaint);
 }

@@ -515,7 +515,7 @@ enum err key_lookup(struct catalog *catalog, const struct key_search *search,
 }
 
 enum err key_lookup_run(const struct options *options, enum catalog_source source,
-                        enum uri_effect effect, key_command *command, struct complaint *complaint)
+                        key_command *command, struct complaint *complaint)
 {
 	struct key_name name;
 	struct catalog catalog;
@@ -525,7 +525,7 @@ enum err key_lookup_run(const struct options *options, enum catalog_source sourc
 		return ERR_CONFIG;
 
 	unsigned unused = source == CATALOG_CURRENT_INVENTORY ? URI_BIT(URI_PIN_SOURCE) : 0;
-	if (slot_uri_check(&name.uri, options, effect, unused, complaint) != ERR_OK)
+	if (slot_uri_check(&name.uri, options, unused, complaint) != ERR_OK)
 		return ERR_CONFIG;
 
 	enum err err = catalog_open(options, source, &name, &catalog, complaint);

@@ -122,7 +122,7 @@ typedef enum err key_command(const struct options *options, struct catalog *cata
  * `source`, chooses the slot, calls `command`, and cleans up.
  */
 enum err key_lookup_run(const struct options *options, enum catalog_source source,
-                        enum uri_effect effect, key_command *command, struct complaint *complaint);
+                        key_command *command, struct complaint *complaint);
 
 /*
  * A cache in which key_lookup_state keeps the facts about the master key that it has examined last.

@@ -152,9 +152,10 @@ enum err master_name_open(const struct options *options, const char *text, bool 
 	struct key_name parsed;
 	*session = (struct key_session){ .p11 = NULL };
 	enum err err = key_name_parse(text, &parsed, complaint);
-	if (err == ERR_OK)
-		err = slot_uri_check(&parsed.uri, options, URI_KEEPS_KEY, find_unused(&parsed),
-		                     complaint);
+	if (err == ERR_OK && !needs_current)
+		slot_uri_warn_of_mismatch(&parsed.uri, options, find_unused(&parsed));
+	else if (err == ERR_OK)
+		err = slot_uri_check(&parsed.uri, options, find_unused(&parsed), complaint);
 	if (err == ERR_OK)
 		err = key_session_open(options, &parsed, session, complaint);
 	if (err == ERR_OK && needs_current)

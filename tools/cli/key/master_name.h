@@ -9,7 +9,8 @@
 /*
  * Opens `session` on the slot of the key that `text` names, and writes the master key's name to
  * `name`. The id or URI of any version selects the whole master key. If `needs_current` is true, it
- * first calls key_session_require_current. The caller closes the session also after an error.
+ * first calls key_session_require_current. Otherwise the command must work in an emergency too, so
+ * a URI of another product gets only a warning. The caller closes the session also after an error.
  */
 enum err master_name_open(const struct options *options, const char *text, bool needs_current,
                           struct key_session *session, struct uri_value *name,

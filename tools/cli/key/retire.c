@@ -130,6 +130,5 @@ static enum err retire_keys(const struct options *options, struct catalog *catal
 
 COMMAND(key_retire_run)(const struct options *options, struct complaint *complaint)
 {
-	return key_lookup_run(options, CATALOG_CURRENT_MODULE, URI_ENDS_KEY, retire_keys,
-	                      complaint);
+	return key_lookup_run(options, CATALOG_CURRENT_MODULE, retire_keys, complaint);
 }

@@ -327,5 +327,5 @@ static enum err show_keys(const struct options *options, struct catalog *catalog
 
 COMMAND(key_show_run)(const struct options *options, struct complaint *complaint)
 {
-	return key_lookup_run(options, CATALOG_ANY, URI_KEEPS_KEY, show_keys, complaint);
+	return key_lookup_run(options, CATALOG_ANY, show_keys, complaint);
 }

@@ -212,8 +212,7 @@ static enum err undelete_keys(const struct options *options, struct catalog *cat
 
 COMMAND(key_undelete_run)(const struct options *options, struct complaint *complaint)
 {
-	return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, URI_KEEPS_KEY, undelete_keys,
-	                      complaint);
+	return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, undelete_keys, complaint);
 }
 
 /* ---- purge */
@@ -266,6 +265,5 @@ static enum err purge_keys(const struct options *options, struct catalog *catalo
 
 COMMAND(key_purge_run)(const struct options *options, struct complaint *complaint)
 {
-	return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, URI_ENDS_KEY, purge_keys,
-	                      complaint);
+	return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, purge_keys, complaint);
 }

@@ -14,7 +14,7 @@
 struct attach_choice {
 	struct key_name name, id;
 	struct offer_filter filter;
-	bool wants_all;
+	bool wants_all, is_forced;
 };
 
 static enum err parse_id(const char *text, struct attach_choice *choice,
@@ -29,14 +29,18 @@ static enum err parse_id(const char *text, struct attach_choice *choice,
 		return complain(complaint, ERR_USAGE,
 		                "key attach: --id takes pairs of hex digits, such as 0a1b");
 
-	slot_uri_warn(&choice->id.uri, 0, ~URI_BIT(URI_ID));
+	struct complaint why;
+	if (uri_check_skipped(&choice->id.uri, 0, ~URI_BIT(URI_ID), &why) != ERR_OK)
+		return complain(complaint, ERR_USAGE,
+		                "key attach: --id: %s; give such a URI as the key's name",
+		                why.text);
 	return ERR_OK;
 }
 
 static enum err parse_choice(const struct options *options, struct attach_choice *out,
                              struct complaint *complaint)
 {
-	*out = (struct attach_choice){ .wants_all = options->all };
+	*out = (struct attach_choice){ .wants_all = options->all, .is_forced = options->force };
 	out->filter.identity = options->identity;
 	out->filter.member = options->member;
 
@@ -45,6 +49,8 @@ static enum err parse_choice(const struct options *options, struct attach_choice
 		return complain(complaint, ERR_USAGE,
 		                "key attach: either name a key or say --all; `craton key offered` "
 		                "lists the keys");
+	if (options->all && options->force)
+		return complain(complaint, ERR_USAGE, "key attach: --force is for one named key");
 	if (options->identity && strlen(options->identity) < IDENTITY_GIVEN_SIZE_MIN)
 		return complain(complaint, ERR_USAGE,
 		                "key attach: --identity takes at least the first %d characters "
@@ -57,8 +63,7 @@ static enum err parse_choice(const struct options *options, struct attach_choice
 		out->filter.name = &out->name;
 	}
 	if (err == ERR_OK)
-		err = slot_uri_check(&out->name.uri, options, URI_KEEPS_KEY,
-		                     URI_BIT(URI_PIN_SOURCE), complaint);
+		err = slot_uri_check(&out->name.uri, options, URI_BIT(URI_PIN_SOURCE), complaint);
 	if (err == ERR_OK && options->id)
 		err = parse_id(options->id, out, complaint);
 	return err;
@@ -157,20 +162,58 @@ static struct key_instance **find_named(const struct attachment *job,
 	return merged_keys_find_name(&job->keys, &wanted, count);
 }
 
-/* Compares the public attributes of a sealed key with those of an offered key of the same name. */
-static bool may_be_same_key(const struct key_object *sealed, const Craton__OfferedKey *offered)
+enum key_match { MATCH_DIFFERENT, MATCH_POSSIBLE, MATCH_CERTAIN };
+
+/* Compares a key of the slot with an offered key. A sealed key has only its public attributes. */
+static enum key_match compare_keys(const struct key_object *object,
+                                   const Craton__OfferedKey *offered)
 {
-	if (attribute_list_ulong(&sealed->attributes, CKA_KEY_TYPE, CKK_VENDOR_DEFINED) !=
+	struct bytes identity = key_object_identity(object);
+	if (identity.size)
+		return bytes_equal(identity, bytes_of_field(offered->identity)) ? MATCH_CERTAIN
+		                                                                : MATCH_DIFFERENT;
+	if (attribute_list_ulong(&object->attributes, CKA_KEY_TYPE, CKK_VENDOR_DEFINED) !=
 	    offered->key_type)
+		return MATCH_DIFFERENT;
+
+	struct bytes info = key_object_bytes(object, CKA_PUBLIC_KEY_INFO);
+	if (!info.size || offered->identity.len != SHA256_SIZE)
+		return MATCH_POSSIBLE;
+
+	uint8_t hash[SHA256_SIZE];
+	sha256(&info, 1, hash);
+	return memcmp(hash, offered->identity.data, SHA256_SIZE) == 0 ? MATCH_CERTAIN
+	                                                              : MATCH_DIFFERENT;
+}
+
+static void note_namesake(const struct key_object *object, const Craton__OfferedKey *offered,
+                          struct attach_item *item)
+{
+	enum key_match match = compare_keys(object, offered);
+	item->has_rival |= match != MATCH_CERTAIN;
+
+	if (key_object_identity(object).size) {
+		item->has_attached_namesake |= match == MATCH_DIFFERENT;
+	} else if (match != MATCH_DIFFERENT) {
+		item->is_imported = true;
+		item->is_import_private |= attribute_list_bool(&object->attributes, CKA_PRIVATE,
+		                                               false);
+	}
+}
+
+static bool takes_chosen_label(const struct attachment *job, const struct key_object *object)
+{
+	CK_OBJECT_CLASS class = key_object_class(object);
+	struct bytes label = key_object_bytes(object, CKA_LABEL);
+	if (!job->chosen_label || (class != CKO_PRIVATE_KEY && class != CKO_SECRET_KEY) ||
+	    !uri_value_matches(job->chosen_label, label.data, label.size))
 		return false;
 
-	struct bytes info = key_object_bytes(sealed, CKA_PUBLIC_KEY_INFO);
-	if (!info.size || offered->identity.len != SHA256_SIZE)
-		return true;
-
-	uint8_t identity[SHA256_SIZE];
-	sha256(&info, 1, identity);
-	return memcmp(identity, offered->identity.data, SHA256_SIZE) == 0;
+	for (size_t i = 0; i < job->keys.count; i++) {
+		if (compare_keys(object, job->keys.list[i].instances->facts) == MATCH_CERTAIN)
+			return false;
+	}
+	return true;
 }
 
 /* Compares an object of the slot with the offered keys of its name. The members' lists alone are
@@ -179,27 +222,40 @@ static enum err note_slot_object(void *context, struct key_object *object,
                                  struct complaint *complaint)
 {
 	struct attachment *job = context;
-	struct bytes identity = key_object_identity(object);
 	(void)complaint;
 
 	size_t count;
 	struct key_instance **named = find_named(job, object, &count);
+	for (size_t i = 0; i < count; i++)
+		note_namesake(object, named[i]->facts, &job->items[named[i]->key - job->keys.list]);
 
-	for (size_t i = 0; i < count; i++) {
-		struct attach_item *item = &job->items[named[i]->key - job->keys.list];
-		if (identity.size) {
-			if (!bytes_equal(identity, bytes_of_field(named[i]->facts->identity)))
-				item->has_attached_namesake = true;
-		} else if (may_be_same_key(object, named[i]->facts)) {
-			item->is_imported = true;
-			item->is_import_private |= attribute_list_bool(&object->attributes,
-			                                               CKA_PRIVATE, false);
-		}
-	}
+	job->is_label_taken |= takes_chosen_label(job, object);
 	return ERR_OK;
 }
 
-static void plan_item(const struct merged_key *key, bool wants_all, struct attach_item *item)
+/* Returns the reason why attaching the key would make its name ambiguous, or NULL. */
+static const char *explain_ambiguity(const struct attachment *job,
+                                     const struct attach_choice *choice,
+                                     const struct merged_key *key, const struct attach_item *item)
+{
+	if (choice->is_forced)
+		return nullptr;
+	if (item->has_rival)
+		return "the slot has a key with the same label and id that is not known to be this "
+		       "one, and an application might find either; detach or destroy that key, or "
+		       "name this one with --force";
+	if (job->is_label_taken)
+		return "another key of the slot has this label; if the slot is to have both, "
+		       "choose "
+		       "this one with --id or --identity";
+	if (choice->wants_all && key->has_namesake)
+		return "a different key has the same label and id; attach the right one by its "
+		       "name, with --identity or --member";
+	return nullptr;
+}
+
+static void plan_item(const struct attachment *job, const struct attach_choice *choice,
+                      const struct merged_key *key, struct attach_item *item)
 {
 	item->instance = key->instances;
 	item->identity = offered_format_identity(key->instances->facts);
@@ -213,31 +269,41 @@ static void plan_item(const struct merged_key *key, bool wants_all, struct attac
 			              facts->refusal);
 	}
 
-	if (key->is_attached)
+	const char *ambiguity = explain_ambiguity(job, choice, key, item);
+	if (key->is_attached) {
 		item->state = ATTACH_DONE_EARLIER;
-	else if (key->is_lookalike)
+	} else if (key->is_lookalike) {
 		item->state = ATTACH_SKIPPED;
-	else if (wants_all && item->is_imported)
+	} else if (choice->wants_all && item->is_imported) {
 		item->state = ATTACH_IMPORTED;
-	else if (wants_all && (key->has_namesake || item->has_attached_namesake))
+	} else if (ambiguity) {
 		item->state = ATTACH_AMBIGUOUS;
+		complaint_set(&item->failure, "%s", ambiguity);
+	}
 }
 
-static enum err plan_items(struct attachment *job, bool wants_all, struct complaint *complaint)
+/* Returns NULL unless a label alone has chosen the key. */
+static const struct uri_value *find_chosen_label(const struct attach_choice *choice)
+{
+	const struct key_filter *named = &choice->name.filters[0];
+	if (!choice->filter.name || choice->filter.id || choice->filter.identity)
+		return nullptr;
+	return named->label.size && !named->id.is_set ? &named->label : nullptr;
+}
+
+static enum err plan_items(struct attachment *job, const struct attach_choice *choice,
+                           struct complaint *complaint)
 {
 	job->items = calloc(job->keys.count + 1, sizeof *job->items);
 	if (!job->items)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 
-	const CK_ATTRIBUTE resident[] = { CATALOG_RESIDENT_KEYS };
-	struct catalog_query query = { job->slot, KEY_TEMPLATE(resident), false, 0 };
-	if (wants_all)
-		query.match_count = 0;
-
+	const struct catalog_query query = { .slot = job->slot };
+	job->chosen_label = find_chosen_label(choice);
 	enum err err = catalog_walk(&job->catalog, &query, note_slot_object, job, complaint);
 
 	for (size_t i = 0; i < job->keys.count; i++)
-		plan_item(&job->keys.list[i], wants_all, &job->items[i]);
+		plan_item(job, choice, &job->keys.list[i], &job->items[i]);
 	return err;
 }
 
@@ -338,7 +404,7 @@ COMMAND(key_attach_run)(const struct options *options, struct complaint *complai
 	if (err == ERR_OK)
 		err = choose_keys(&job, &choice, complaint);
 	if (err == ERR_OK)
-		err = plan_items(&job, choice.wants_all, complaint);
+		err = plan_items(&job, &choice, complaint);
 	if (err == ERR_OK)
 		err = attach_keys(&job, complaint);
 

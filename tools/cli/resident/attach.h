@@ -10,7 +10,7 @@ enum attach_state {
 	/* The key is a lookalike of another chosen key, and is neither sent nor reported. */
 	ATTACH_SKIPPED,
 
-	/* The key has a namesake, so it is attached only if the command names it. */
+	/* Another key has its name, so that an application might find either. */
 	ATTACH_AMBIGUOUS,
 
 	/* The slot has the key as a sealed key, so it too is attached only if the command names it.
@@ -31,6 +31,10 @@ struct attach_item {
 
 	/* True if the slot has another resident key with the same label and id. */
 	bool has_attached_namesake;
+
+	/* True if the slot has any key with the same label and id that is not known to be this one.
+	 */
+	bool has_rival;
 
 	/* True if a member has failed after it may have attached the key. */
 	bool is_in_doubt;
@@ -57,6 +61,11 @@ struct attachment {
 	/* The chosen keys, and an item for each of them. */
 	struct merged_keys keys;
 	struct attach_item *items;
+
+	/* The label by which alone the command has chosen its key, or NULL, and whether another key
+	 * of the slot has it. */
+	const struct uri_value *chosen_label;
+	bool is_label_taken;
 
 	/* The ids of the acts that wait for approval. */
 	uint32_t *acts;

@@ -103,10 +103,9 @@ static void warn_of_non_holders(const struct merged_keys *present, const struct 
 
 static const char *explain_failure(const struct attach_item *item)
 {
-	if (item->state == ATTACH_AMBIGUOUS)
-		return "a different key has the same label and id; attach the right one by its "
-		       "name, with --identity or --member";
-	return item->state == ATTACH_OPEN ? item->failure.text : "";
+	bool has_failed = item->state == ATTACH_OPEN || item->state == ATTACH_AMBIGUOUS;
+
+	return has_failed ? item->failure.text : "";
 }
 
 static void put_item(const struct merged_keys *present, const struct attach_item *item,
@@ -141,12 +140,6 @@ static void print_attached(const struct attach_item *item, const struct member_n
 	       item->state == ATTACH_DONE ? "attached" : "already attached",
 	       item->instance->facts->slot, holders->count ? holders->text : "none yet");
 	fflush(stdout);
-
-	if (item->state == ATTACH_DONE && item->has_attached_namesake)
-		fprintf(stderr,
-		        "craton: warning: the slot has another key %s with the same id, and an "
-		        "application may find either; `craton key detach` removes one\n",
-		        name.text);
 }
 
 /* Returns the number of the key's holders. */
@@ -253,7 +246,7 @@ enum err attachment_report(struct attachment *job, struct complaint *complaint)
 	size_t imported = count_items(job, ATTACH_IMPORTED);
 	if (imported)
 		printf("Left out %zu %s that the slot has already, with the same label and id. To "
-		       "attach such a key too, name it.\n",
+		       "attach such a key too, name it with --force.\n",
 		       imported, imported == 1 ? "key" : "keys");
 
 	size_t chosen = job->keys.count - count_items(job, ATTACH_SKIPPED) - imported;

@@ -10,8 +10,13 @@
 static enum err confirm_detaching(const struct options *options, const struct catalog *catalog,
                                   const struct found_keys *keys, struct complaint *complaint)
 {
-	if (options->yes || !isatty(STDIN_FILENO))
+	if (options->yes)
 		return ERR_OK;
+	if (!isatty(STDIN_FILENO))
+		return complain(
+			complaint, ERR_REFUSED,
+			"applications lose a detached key at once, so nothing was detached; "
+			"confirm on a terminal, or add --yes");
 
 	key_describe_print_table(stdout, catalog, keys->list, keys->count, false);
 	printf("Applications lose %s at once, with the public keys and certificates that were "
@@ -142,8 +147,8 @@ static enum err detach_all_keys(const struct options *options, struct complaint 
 COMMAND(key_detach_run)(const struct options *options, struct complaint *complaint)
 {
 	if (options->operand && !options->all)
-		return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, URI_ENDS_KEY,
-		                      detach_named_key, complaint);
+		return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, detach_named_key,
+		                      complaint);
 	if (!options->operand && options->all && options->slot)
 		return detach_all_keys(options, complaint);
 

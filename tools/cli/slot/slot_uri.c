@@ -57,21 +57,24 @@ void slot_uri_warn(const struct uri *uri, unsigned mismatched, unsigned unused)
 		fprintf(stderr, "craton: warning: %s; they are ignored\n", why.text);
 }
 
-enum err slot_uri_check(const struct uri *uri, const struct options *options,
-                        enum uri_effect effect, unsigned unused, struct complaint *complaint)
+void slot_uri_warn_of_mismatch(const struct uri *uri, const struct options *options,
+                               unsigned unused)
 {
-	unsigned mismatched = compare_product(uri, options);
-	struct complaint why;
+	if (options->pin_file)
+		unused |= URI_BIT(URI_PIN_SOURCE);
+	slot_uri_warn(uri, compare_product(uri, options), unused | URI_OF_LOADING);
+}
 
-	if (effect == URI_ENDS_KEY &&
-	    uri_check_skipped(uri, mismatched, URI_OF_LOADING, &why) != ERR_OK)
+enum err slot_uri_check(const struct uri *uri, const struct options *options, unsigned unused,
+                        struct complaint *complaint)
+{
+	struct complaint why;
+	if (uri_check_skipped(uri, compare_product(uri, options), URI_OF_LOADING, &why) != ERR_OK)
 		return complain(complaint, ERR_CONFIG,
-		                "%s. It may name a key of another token, so nothing was changed; "
+		                "%s. It may name a key of another token, so nothing was done; "
 		                "`craton key show LABEL` prints the URI of the slot's key",
 		                why.text);
 
-	if (options->pin_file)
-		unused |= URI_BIT(URI_PIN_SOURCE);
-	slot_uri_warn(uri, mismatched, unused | URI_OF_LOADING);
+	slot_uri_warn_of_mismatch(uri, options, unused);
 	return ERR_OK;
 }

@@ -4,12 +4,14 @@
 #include "common/cryptoki/uri/uri.h"
 #include "tools/cli/options.h"
 
-enum uri_effect { URI_KEEPS_KEY, URI_ENDS_KEY };
+/* Returns ERR_CONFIG if the URI describes no slot of Craton. Otherwise it warns of each attribute
+ * in `unused`. */
+enum err slot_uri_check(const struct uri *uri, const struct options *options, unsigned unused,
+                        struct complaint *complaint);
 
-/* Returns ERR_CONFIG if the URI describes no slot of Craton, and the command has the effect
- * URI_ENDS_KEY. Otherwise it warns of each attribute that does not match or is in `unused`. */
-enum err slot_uri_check(const struct uri *uri, const struct options *options,
-                        enum uri_effect effect, unsigned unused, struct complaint *complaint);
+/* Like slot_uri_check, but it only warns. */
+void slot_uri_warn_of_mismatch(const struct uri *uri, const struct options *options,
+                               unsigned unused);
 
 /* Prints a warning if uri_check_skipped fails for these arguments. */
 void slot_uri_warn(const struct uri *uri, unsigned mismatched, unsigned unused);

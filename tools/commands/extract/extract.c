@@ -315,8 +315,10 @@ static enum err place_objects(struct extraction *task)
 		err = place_some(task, placement, true);
 	if (err == ERR_OK)
 		err = place_some(task, placement, false);
-	if (err == ERR_OK)
-		extract_print_totals(task, placement_count_other_keys(placement));
+	if (err == ERR_OK) {
+		task->other_keys = placement_count_other_keys(placement);
+		extract_print_totals(task);
+	}
 
 	placement_end(placement);
 	fflush(stdout);
@@ -332,6 +334,13 @@ static enum err complete_placement(struct extraction *task)
 		                "%zu of the objects cannot be placed; remove the causes and repeat "
 		                "the command, or add --accept-missing to finish without them",
 		                task->failed);
+	if (task->other_keys && !task->options->accepts_missing)
+		return complain(
+			&task->complaint, ERR_BUSY,
+			"the token has %zu other keys, which the application's PIN would open "
+			"too; remove them with the token's tools and repeat the command, or "
+			"add --accept-missing to finish with them",
+			task->other_keys);
 
 	/* A module may not sync its files. The objects must be on disk before the journal calls
 	 * them complete, and before the token loses the keys that could place them again. */

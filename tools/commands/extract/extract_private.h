@@ -49,6 +49,9 @@ struct extraction {
 	/* The private and secret keys that were placed or found, and how many passed a test. */
 	size_t keys, proved;
 
+	/* The token's private and secret keys that the slot lacks. */
+	size_t other_keys;
+
 	/* The dropped attributes that restrict nothing, which are reported together. */
 	struct dropped_total {
 		CK_ATTRIBUTE_TYPE type;
@@ -93,8 +96,7 @@ void extract_print_plan(const struct extraction *task);
 void extract_report_object(struct extraction *task, const Craton__Object *object,
                            const struct placement_result *result);
 
-/* `other_keys` is the result of placement_count_other_keys. */
-void extract_print_totals(const struct extraction *task, size_t other_keys);
+void extract_print_totals(const struct extraction *task);
 
 /* States whether the token still has the domain keys, and advises the next step. */
 void extract_print_ending(const struct extraction *task);

@@ -191,7 +191,7 @@ void extract_report_object(struct extraction *task, const Craton__Object *object
 
 /* ---- The end */
 
-void extract_print_totals(const struct extraction *task, size_t other_keys)
+void extract_print_totals(const struct extraction *task)
 {
 	for (size_t i = 0; i < task->dropped_count; i++)
 		printf("note: the token does not keep %s of %zu of the objects\n",
@@ -203,17 +203,16 @@ void extract_print_totals(const struct extraction *task, size_t other_keys)
 		printf(", of which the token had %zu already", task->found);
 	printf("\nproved: %zu of %zu private and secret keys%s\n", task->proved, task->keys,
 	       task->proved < task->keys ? "; the others cannot be tested" : "");
-	if (other_keys)
-		printf("warning: this slot of the backup lacks %zu of the token's private and "
-		       "secret "
-		       "keys. The application's PIN opens them too, so check them first.\n",
-		       other_keys);
+	if (task->other_keys)
+		printf("other:  %zu private and secret keys of the token, which this slot of the "
+		       "backup lacks\n",
+		       task->other_keys);
 
 	json_put_unsigned(json_result(), "objects", task->slot.object_count);
 	json_put_unsigned(json_result(), "placed", task->placed + task->found);
 	json_put_unsigned(json_result(), "already_there", task->found);
 	json_put_unsigned(json_result(), "proved", task->proved);
-	json_put_unsigned(json_result(), "other_keys", other_keys);
+	json_put_unsigned(json_result(), "other_keys", task->other_keys);
 }
 
 void extract_print_ending(const struct extraction *task)

@@ -184,9 +184,12 @@ static enum err check_skipped(struct offer_command *command, const char *text)
 
 	const Craton__OfferState *planned = command->offers->offer_list->planned;
 	if (!planned)
-		fprintf(stderr, "cratond: warning: the node cannot compare the URI's attributes of "
-		                "the slot and the library now; they are ignored\n");
-	else if (*planned->skipped)
+		return complain(&command->complaint, ERR_BUSY,
+		                "node %s cannot compare the URI's attributes of the slot and the "
+		                "library now, so nothing was offered; repeat the command when its "
+		                "token works, or remove these attributes",
+		                command->config.name);
+	if (*planned->skipped)
 		return refuse_uri(command, planned->skipped);
 	return ERR_OK;
 }

@@ -4,7 +4,8 @@
  * class. The module allows one session, and aborts if it wraps or reads in two threads at once.
  * With $KEEP_KEYS it aborts if a key with a label is wrapped, and with $HARDWARE it has
  * CKF_HW_SLOT. With $CERTIFICATES it allows several sessions, and creates certificates only as
- * token objects, or, if that is "none", not at all.
+ * token objects, or, if that is "none", not at all. With $TWIN it stores each unwrapped key twice,
+ * as if a second program did so.
  */
 #include <dlfcn.h>
 #include <p11-kit/pkcs11.h>
@@ -108,6 +109,15 @@ static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK
 	return softhsm->C_CreateObject(session, template, count, out);
 }
 
+static CK_RV unwrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key,
+                        CK_BYTE *wrapped, CK_ULONG size, CK_ATTRIBUTE *template, CK_ULONG count,
+                        CK_OBJECT_HANDLE *out)
+{
+	if (getenv("TWIN"))
+		softhsm->C_UnwrapKey(session, mechanism, key, wrapped, size, template, count, out);
+	return softhsm->C_UnwrapKey(session, mechanism, key, wrapped, size, template, count, out);
+}
+
 static CK_RV get_slot_info(CK_SLOT_ID slot, CK_SLOT_INFO *info)
 {
 	CK_RV rv = softhsm->C_GetSlotInfo(slot, info);
@@ -130,6 +140,7 @@ __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUNCTION_LIST 
 	functions.C_GetAttributeValue = get_values;
 	functions.C_GetSlotInfo = get_slot_info;
 	functions.C_OpenSession = open_session;
+	functions.C_UnwrapKey = unwrap_key;
 	functions.C_WrapKey = wrap_key;
 	*function_list = &functions;
 	return CKR_OK;

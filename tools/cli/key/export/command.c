@@ -149,11 +149,10 @@ COMMAND(key_export_run)(const struct options *options, struct complaint *complai
 		                "--output, --format, --oaep-hash and --oaep-on-host need --for");
 
 	if (options->to_module)
-		return key_lookup_run(options, CATALOG_MODULE, URI_KEEPS_KEY, export_copy_to_token,
-		                      complaint);
+		return key_lookup_run(options, CATALOG_MODULE, export_copy_to_token, complaint);
 
 	enum err err = export_check_file_options(options, complaint);
 	if (err != ERR_OK)
 		return err;
-	return key_lookup_run(options, CATALOG_MODULE, URI_KEEPS_KEY, export_write_file, complaint);
+	return key_lookup_run(options, CATALOG_MODULE, export_write_file, complaint);
 }

@@ -5,6 +5,7 @@
 #include "tools/cli/key/move/move.h"
 #include "tools/cli/key/transfer/other_token.h"
 #include <stdlib.h>
+#include <unistd.h>
 
 /* The attributes of a key that many tokens lack, and without which it still works. */
 static const CK_ATTRIBUTE_TYPE optional_types[] = {
@@ -126,6 +127,64 @@ static enum err select_objects(struct move *move, const struct exported_key *key
 	return key_explain(omit_refused_attributes(move), complaint, "the key cannot be described");
 }
 
+/* ---- Two exports at once, of which a token cannot tell the first */
+
+static enum err count_namesakes(const struct move *move, size_t *out, struct complaint *complaint)
+{
+	const struct attribute_list *key = &move->key->attributes;
+	CK_ATTRIBUTE_TYPE link = attribute_list_bytes(key, CKA_ID).size ? CKA_ID : CKA_LABEL;
+	struct bytes name = attribute_list_bytes(key, link);
+	CK_ATTRIBUTE template[] = {
+		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, true),
+		KEY_ATTRIBUTE_NUMBER(CKA_CLASS, move_object_get_class(move->key)),
+		{ link, name.size ? (void *)name.data : "", name.size },
+	};
+
+	struct key_handles found;
+	CK_RV rv = key_slot_find(KEY_SLOT(move->target), KEY_TEMPLATE(template), &found);
+	*out = found.count;
+	free(found.list);
+	return other_token_explain(rv, "cannot be searched", complaint);
+}
+
+static enum err withdraw_copies(const struct move *move, struct complaint *complaint)
+{
+	const struct key_session *target = move->target;
+	bool are_removed = true;
+
+	for (size_t i = 0; i < move->objects.count; i++) {
+		CK_OBJECT_HANDLE copy = move->objects.list[i].copy;
+		if (copy && target->p11->C_DestroyObject(target->handle, copy) != CKR_OK)
+			are_removed = false;
+	}
+	return complain(complaint, ERR_BUSY,
+	                "another program has stored a key of this name in the token \"%s\" at the "
+	                "same time; %s",
+	                target->slot_label,
+	                are_removed ? "this command has removed its copy, so repeat it"
+	                            : "remove one of the two with the token's tools");
+}
+
+/* A move into a slot removes its surplus copies by itself. */
+static enum err store_once(struct move *move, struct complaint *complaint)
+{
+	if (move->target->craton)
+		return move_run(move, complaint);
+
+	size_t before = 0;
+	enum err err = count_namesakes(move, &before, complaint);
+	if (err == ERR_OK)
+		err = move_run(move, complaint);
+	if (err != ERR_OK || move->key->outcome != MOVE_CREATED)
+		return err;
+
+	size_t after = 0;
+	err = count_namesakes(move, &after, complaint);
+	if (err == ERR_OK && after > before + 1)
+		return withdraw_copies(move, complaint);
+	return err;
+}
+
 /* ---- The result */
 
 static enum err check_arrival(const struct move_object *object, struct complaint *complaint)
@@ -209,7 +268,7 @@ static enum err run_move(struct move *move, const struct exported_key *key,
 {
 	enum err err = select_objects(move, key, complaint);
 	if (err == ERR_OK)
-		err = move_run(move, complaint);
+		err = store_once(move, complaint);
 	if (err == ERR_OK)
 		err = check_arrival(move->key, complaint);
 	if (err != ERR_OK && move->key)
@@ -242,11 +301,18 @@ enum err export_copy_to_token(const struct options *options, struct catalog *cat
 	struct move move = {
 		.source = key.session,
 		.target = &target,
-		.sharing = options->force ? SHARING_ALWAYS : SHARING_LABELS,
+		.sharing = SHARING_ALWAYS,
 	};
+	if (!options->force)
+		move.sharing = move_choose_sharing(options->operand,
+		                                   key_object_bytes(key.object, CKA_ID));
+
 	err = other_token_open(options, key.session, &target, complaint);
+	int lock = err == ERR_OK ? move_lock_settings(key.session) : -1;
 	if (err == ERR_OK)
 		err = run_move(&move, &key, complaint);
+	if (lock >= 0)
+		close(lock);
 
 	move_finish(&move);
 	other_token_close(&target);

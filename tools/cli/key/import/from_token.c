@@ -23,20 +23,10 @@ static bool is_own_certificate(const struct move_object *object)
 static enum move_sharing choose_sharing(const struct move_object *key, const struct import *import)
 {
 	struct bytes label = attribute_list_bytes(&key->attributes, CKA_LABEL);
-	struct bytes id = attribute_list_bytes(&key->attributes, CKA_ID);
-	struct key_name name;
 
 	if (import->name.is_label_given && !bytes_equal(import->name.label, label))
 		return SHARING_NEVER;
-	if (key_name_parse(import->source, &name, NULL) != ERR_OK)
-		return SHARING_AS_BEFORE;
-
-	for (size_t i = 0; i < name.filter_count; i++) {
-		const struct uri_value *given = &name.filters[i].id;
-		if (given->is_set && bytes_equal(id, (struct bytes){ given->data, given->size }))
-			return SHARING_LABELS;
-	}
-	return SHARING_AS_BEFORE;
+	return move_choose_sharing(import->source, attribute_list_bytes(&key->attributes, CKA_ID));
 }
 
 static enum err protect_key(struct attribute_list *key, struct import *import)
@@ -85,13 +75,36 @@ static enum err prepare_object(struct token_import *token, struct move_object *o
 	return key_file_add_certificate(&token->certificates, certificate, complaint);
 }
 
-/* The options choose the token and its PIN, whatever the key's URI says. */
-static void warn_of_uri(const struct key_session *source, const char *module, const char *text)
+static unsigned compare_source(const struct uri *uri, const struct key_session *source,
+                               const struct key_session *slot, const char *module)
+{
+	unsigned mismatched = uri_compare_slot(uri, source->p11, module, source->slot);
+
+	/* The library renumbers its second slot, whose own id is meant. */
+	if (slot->settings.other && uri->slot_id == slot->settings.other->slot)
+		mismatched &= ~URI_BIT(URI_SLOT_ID);
+	return mismatched;
+}
+
+/* The options choose the token and its PIN. The key's URI must agree with them. */
+static enum err check_uri(const struct move *move, const char *module, const char *text,
+                          struct complaint *complaint)
 {
 	struct uri uri;
-	if (uri_parse(text, URI_SYNTAX_KEY, &uri, NULL) == ERR_OK)
-		slot_uri_warn(&uri, uri_compare_slot(&uri, source->p11, module, source->slot),
-		              URI_UNCOMPARED & ~URI_OF_OBJECT);
+	struct complaint why;
+	if (uri_parse(text, URI_SYNTAX_KEY, &uri, NULL) != ERR_OK)
+		return ERR_OK;
+
+	unsigned mismatched = compare_source(&uri, move->source, move->target, module);
+	if (uri_check_skipped(&uri, mismatched, 0, &why) != ERR_OK)
+		return complain(
+			complaint, ERR_CONFIG,
+			"%s. It may name a key of another token than \"%s\", so nothing was "
+			"imported; correct the URI, --from-token or --from-module",
+			why.text, move->source->slot_label);
+
+	slot_uri_warn(&uri, 0, URI_UNCOMPARED & ~URI_OF_OBJECT);
+	return ERR_OK;
 }
 
 enum err token_import_select(struct token_import *token, const struct options *options,
@@ -105,11 +118,10 @@ enum err token_import_select(struct token_import *token, const struct options *o
 	token->certificates.path = options->from_module;
 
 	enum err err = other_token_open(options, slot, &token->source, complaint);
-	if (err != ERR_OK)
-		return err;
-
-	warn_of_uri(&token->source, options->from_module, import->source);
-	err = move_select_key(move, import->source, complaint);
+	if (err == ERR_OK)
+		err = check_uri(move, options->from_module, import->source, complaint);
+	if (err == ERR_OK)
+		err = move_select_key(move, import->source, complaint);
 	if (err != ERR_OK)
 		return err;
 

@@ -42,8 +42,8 @@ enum err import_run_move(struct move *move, const struct options *options,
 
 /* ---- Objects that were destroyed in the slot (revival.c) */
 
-/* Names the missing objects of the planned `move` that the slot has had and destroyed. They are
- * skipped if the options or the operator say so. */
+/* Finds the missing objects of the planned `move` that the slot has had and destroyed. They are
+ * skipped, unless the options have --yes. */
 enum err import_check_revivals(struct move *move, const struct options *options,
                                struct complaint *complaint);
 

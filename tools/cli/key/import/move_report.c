@@ -68,8 +68,8 @@ static const struct remark_text {
 	{ REMARK_EXTRACTABLE, "extractable",
 	  "still extractable in the slot; --not-extractable closes keys as they arrive" },
 	{ REMARK_WAS_DESTROYED, "was-destroyed",
-	  "an object with this label and id had been destroyed in the slot; if it must stay so, "
-	  "destroy it again, and add --skip-destroyed from now on" },
+	  "an object with this label and id had been destroyed in the slot, and is back because of "
+	  "--yes" },
 };
 
 struct move_report {

@@ -1,13 +1,11 @@
-/* Keeps a repeated `craton key import --all` from bringing a destroyed key back unnoticed.
+/* Keeps a repeated `craton key import --all` from bringing a destroyed key back.
  *
  * Data objects do not count, because destroying the slot's copy is the way to import a changed one.
  */
 #include "common/audit/destroyed_names.h"
-#include "common/base/terminal/prompt.h"
 #include "tools/cli/key/import/from_token.h"
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 /* A key that cannot leave its token would not come back. */
 static bool may_come_back(const struct move_object *object)
@@ -36,24 +34,14 @@ static enum err fetch_names(const struct move *move, struct destroyed_names *out
 	return key_explain(rv, complaint, "the slot's destroyed keys cannot be listed");
 }
 
-/* Remarks on the objects whose names were destroyed, and returns the number of pending ones. */
-static size_t mark_objects(struct move *move, struct destroyed_names *names)
+static void mark_objects(struct move *move, struct destroyed_names *names)
 {
-	size_t count = 0;
-
 	for (size_t i = 0; i < move->objects.count; i++) {
 		struct move_object *object = &move->objects.list[i];
-		if (!may_come_back(object) ||
-		    !destroyed_names_have_object(names, &object->attributes))
-			continue;
-
-		object->remarks |= REMARK_WAS_DESTROYED;
-		count += object->outcome == MOVE_PENDING;
-		fprintf(stderr,
-		        "craton: warning: destroyed in the slot, but still in the token: %s %s\n",
-		        move_object_name_class(object), move_report_format_name(object).text);
+		if (may_come_back(object) &&
+		    destroyed_names_have_object(names, &object->attributes))
+			object->remarks |= REMARK_WAS_DESTROYED;
 	}
-	return count;
 }
 
 static enum err skip_marked(struct move *move, struct complaint *complaint)
@@ -65,26 +53,12 @@ static enum err skip_marked(struct move *move, struct complaint *complaint)
 
 		free(object->reason);
 		object->outcome = MOVE_SKIPPED;
-		object->reason =
-			strdup("an object with this label and id was destroyed in the slot");
+		object->reason = strdup("an object with this label and id was destroyed in the "
+		                        "slot; --yes brings it back");
 		if (!object->reason)
 			return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	}
 	return ERR_OK;
-}
-
-/* Returns true if the operator wants the marked objects to stay out. */
-static bool ask_operator(const struct move *move, const struct options *options)
-{
-	if (options->yes || move->is_dry_run || !isatty(STDIN_FILENO)) {
-		fprintf(stderr, "craton: these objects %s back; --skip-destroyed leaves them out\n",
-		        move->is_dry_run ? "would come" : "are coming");
-		return false;
-	}
-
-	struct complaint ignored;
-	return prompt_yes("Bring these objects back? With no, only the others move. (yes/no)",
-	                  &ignored) != ERR_OK;
 }
 
 enum err import_check_revivals(struct move *move, const struct options *options,
@@ -95,12 +69,13 @@ enum err import_check_revivals(struct move *move, const struct options *options,
 
 	struct destroyed_names names = { .list = NULL };
 	enum err err = fetch_names(move, &names, complaint);
-	size_t count = err == ERR_OK ? mark_objects(move, &names) : 0;
+	if (err == ERR_OK)
+		mark_objects(move, &names);
 	free(names.list);
 	if (err != ERR_OK)
 		return err;
 
-	if (options->skip_destroyed || (count && ask_operator(move, options)))
+	if (options->skip_destroyed || !options->yes)
 		return skip_marked(move, complaint);
 	return ERR_OK;
 }

@@ -1,9 +1,6 @@
 /* craton key import --all */
 #include "tools/cli/key/import/from_token.h"
 #include "tools/cli/key/transfer/other_token.h"
-#include <errno.h>
-#include <fcntl.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 enum err import_run_move(struct move *move, const struct options *options,
@@ -33,22 +30,6 @@ static enum err close_keys(struct move *move, struct complaint *complaint)
 	return ERR_OK;
 }
 
-/*
- * Two moves at once store objects twice until they end, and cannot remove an object that is not
- * destroyable. So the moves of one client take turns. Returns the lock's descriptor, or -1.
- */
-static int lock_settings(const struct key_session *slot)
-{
-	const char *path = slot->settings.client.config.file;
-	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-
-	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-		fprintf(stderr, "craton: waiting for another import, which has locked %s\n", path);
-		flock(fd, LOCK_EX);
-	}
-	return fd;
-}
-
 static enum err move_token(struct move *move, const struct options *options,
                            struct complaint *complaint)
 {
@@ -58,7 +39,7 @@ static enum err move_token(struct move *move, const struct options *options,
 	if (err != ERR_OK)
 		return err;
 
-	int lock = move->is_dry_run ? -1 : lock_settings(move->target);
+	int lock = move->is_dry_run ? -1 : move_lock_settings(move->target);
 	err = move_plan(move, complaint);
 	if (err == ERR_OK)
 		err = import_check_revivals(move, options, complaint);

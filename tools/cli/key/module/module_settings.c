@@ -295,14 +295,15 @@ static enum err find_among_listed(const char *label, struct module_settings *out
                                   struct complaint *complaint)
 {
 	struct slot_search search = { .label = label };
-	enum err err = slot_search_add_clients(&search, &out->client.config, true, complaint);
+	enum err err = slot_search_add_clients(&search, &out->client.config, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (search.is_ambiguous)
-		return complain(complaint, ERR_CONFIG,
-		                "several clients in %s have a slot \"%s\"; name one client's "
-		                "craton.conf with --conf",
-		                out->client.config.file, label);
+		return complain(
+			complaint, ERR_CONFIG,
+			"several clients in %s have a slot \"%s\"; name a listed client's "
+			"craton.conf with --conf, or give the first client's slot by its id",
+			out->client.config.file, label);
 	if (!*search.id)
 		return complain(complaint, ERR_NOT_FOUND,
 		                "neither the client of %s nor one that it lists sees a slot "

@@ -75,9 +75,9 @@ static enum err search_own_settings(const struct options *options,
 
 	enum err err = module_settings_open_client(file, &first, complaint);
 	if (err == ERR_OK)
-		err = slot_search_add_clients(search, &first.config, false, complaint);
+		err = slot_search_add_clients(search, &first.config, complaint);
 	if (err == ERR_OK && settings->administrator.config.file)
-		err = slot_search_add_clients(search, &settings->client.config, false, complaint);
+		err = slot_search_add_clients(search, &settings->client.config, complaint);
 
 	admin_close(&first);
 	return err;

@@ -134,7 +134,6 @@ struct client_search {
 	struct slot_search before, *result;
 
 	const struct client_config *config;
-	bool prefers_first;
 };
 
 static void ask_clients(const struct client_search *task, bool is_hasty)
@@ -143,9 +142,6 @@ static void ask_clients(const struct client_search *task, bool is_hasty)
 	*search = task->before;
 
 	ask_client(search, task->config->file, is_hasty);
-	if (task->prefers_first && *search->id)
-		return;
-
 	for (size_t i = 0; i < task->config->client_count; i++)
 		ask_client(search, task->config->clients[i].file, is_hasty);
 }
@@ -169,9 +165,9 @@ static struct retry_result attempt_search(void *data, size_t unused, struct comp
 }
 
 enum err slot_search_add_clients(struct slot_search *search, const struct client_config *config,
-                                 bool prefers_first, struct complaint *complaint)
+                                 struct complaint *complaint)
 {
-	struct client_search task = { *search, search, config, prefers_first };
+	struct client_search task = { *search, search, config };
 	struct retry retry = { .count = 1, .deadline = deadline_in(config->command_ms) };
 
 	return retry_run(&retry, attempt_search, &task, complaint);

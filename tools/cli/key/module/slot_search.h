@@ -37,8 +37,7 @@ enum err slot_search_add_file(struct slot_search *search, const char *file,
                               struct complaint *complaint);
 
 /*
- * Searches the slots of the client `config` and of the further clients that it lists. With
- * `prefers_first`, a slot of the first client ends the search.
+ * Searches the slots of the client `config` and of the further clients that it lists.
  *
  * A cluster that is down must not stop the slots of another. So the search succeeds
  * if it has found a slot, although some client could not be asked. It fails if that client's
@@ -46,4 +45,4 @@ enum err slot_search_add_file(struct slot_search *search, const char *file,
  * nothing, it waits for the missing clusters as long as `[timeouts] command` allows.
  */
 enum err slot_search_add_clients(struct slot_search *search, const struct client_config *config,
-                                 bool prefers_first, struct complaint *complaint);
+                                 struct complaint *complaint);

@@ -2,6 +2,8 @@
  * Keeps a move from making a name in the target ambiguous. A rival is an object of the target that
  * is no copy, and has the class and the label or id of an object that is about to move.
  */
+#include "common/messages/bytes.h"
+#include "common/pki/key_name.h"
 #include "tools/cli/key/move/move_private.h"
 #include <stdlib.h>
 
@@ -15,13 +17,8 @@ struct rival_indexes {
 struct conflict_search {
 	struct move *move;
 	struct move_index originals, undecided;
-	struct rival_indexes all, private;
+	struct rival_indexes rivals;
 };
-
-static bool is_private(const struct move_object *object)
-{
-	return attribute_list_bool(&object->attributes, CKA_PRIVATE, false);
-}
 
 static bool is_rival(const struct move_object *object)
 {
@@ -31,16 +28,6 @@ static bool is_rival(const struct move_object *object)
 static bool is_foreign_rival(const struct move_object *object)
 {
 	return is_rival(object) && !object->is_namesake;
-}
-
-static bool is_private_rival(const struct move_object *object)
-{
-	return is_rival(object) && is_private(object);
-}
-
-static bool is_private_foreign_rival(const struct move_object *object)
-{
-	return is_foreign_rival(object) && is_private(object);
 }
 
 static bool is_undecided_rival(const struct move_object *object)
@@ -97,10 +84,9 @@ static bool may_share_label(const struct conflict_search *search, const struct m
 
 	return sharing == SHARING_LABELS ||
 	       move_index_find(&search->originals, BY_LABEL, &key->hashes).count > 1 ||
-	       move_index_find(&search->private.labels, BY_LABEL, &key->hashes).count > 1;
+	       move_index_find(&search->rivals.labels, BY_LABEL, &key->hashes).count > 1;
 }
 
-/* A client needs no PIN to create an object that is not private, so such a rival stops no key. */
 static enum name_clash find_obstacle(const struct conflict_search *search,
                                      const struct move_object *object)
 {
@@ -108,27 +94,26 @@ static enum name_clash find_obstacle(const struct conflict_search *search,
 	if (search->move->sharing == SHARING_ALWAYS)
 		return CLASH_NONE;
 	if (class == CKO_DATA)
-		return find_clash(is_private(object) ? &search->private : &search->all, object,
-		                  class);
+		return find_clash(&search->rivals, object, class);
 	if (!portable_is_wrapped(&object->attributes))
 		return CLASH_NONE;
 
-	enum name_clash clash = find_clash(&search->private, object, class);
+	enum name_clash clash = find_clash(&search->rivals, object, class);
 	if (clash > CLASH_LABEL || (clash == CLASH_LABEL && !may_share_label(search, object)))
 		return clash;
 
 	/* Java and `craton key` look for a name among the private and the secret keys together. */
 	CK_OBJECT_CLASS other = class == CKO_SECRET_KEY ? CKO_PRIVATE_KEY : CKO_SECRET_KEY;
-	return find_clash(&search->private, object, other);
+	return find_clash(&search->rivals, object, other);
 }
 
 static bool has_any_rival(const struct conflict_search *search, const struct move_object *object)
 {
 	if (!portable_is_wrapped(&object->attributes))
-		return find_clash(&search->all, object, move_object_get_class(object)) !=
+		return find_clash(&search->rivals, object, move_object_get_class(object)) !=
 		       CLASH_NONE;
-	return find_clash(&search->all, object, CKO_PRIVATE_KEY) != CLASH_NONE ||
-	       find_clash(&search->all, object, CKO_SECRET_KEY) != CLASH_NONE;
+	return find_clash(&search->rivals, object, CKO_PRIVATE_KEY) != CLASH_NONE ||
+	       find_clash(&search->rivals, object, CKO_SECRET_KEY) != CLASH_NONE;
 }
 
 static enum err judge_object(const struct conflict_search *search, struct move_object *object)
@@ -169,8 +154,7 @@ static enum err judge_objects(struct conflict_search *search)
 			move_index_find(&search->originals, BY_NAME, &rival->hashes).count > 0;
 	}
 	if (!move_index_build(existing, is_undecided_rival, BY_NAME, &search->undecided) ||
-	    !index_rivals(existing, is_rival, is_foreign_rival, &search->all) ||
-	    !index_rivals(existing, is_private_rival, is_private_foreign_rival, &search->private))
+	    !index_rivals(existing, is_rival, is_foreign_rival, &search->rivals))
 		return move_report_memory(move);
 
 	enum err err = ERR_OK;
@@ -214,8 +198,21 @@ enum err move_find_conflicts(struct move *move)
 
 	free(search.originals.list);
 	free(search.undecided.list);
-	free_rivals(&search.all);
-	free_rivals(&search.private);
+	free_rivals(&search.rivals);
 	free_rivals(&keys);
 	return err;
+}
+
+enum move_sharing move_choose_sharing(const char *name, struct bytes id)
+{
+	struct key_name parsed;
+	if (key_name_parse(name, &parsed, nullptr) != ERR_OK)
+		return SHARING_AS_BEFORE;
+
+	for (size_t i = 0; i < parsed.filter_count; i++) {
+		const struct uri_value *given = &parsed.filters[i].id;
+		if (given->is_set && bytes_equal(id, (struct bytes){ given->data, given->size }))
+			return SHARING_LABELS;
+	}
+	return SHARING_AS_BEFORE;
 }

@@ -90,15 +90,17 @@ static bool is_private(const struct move_object *object)
 }
 
 /*
- * A private key or private data needs a private copy, because any client can create other objects.
- * A KMIP object is never a copy, because a KMIP client can destroy it.
+ * In a slot, a private key or private data needs a private copy, which no client can use without
+ * the PIN. A KMIP object is never a copy, because a KMIP client can destroy it.
  */
-static bool may_stand_for(const struct move_object *copy, const struct move_object *object)
+static bool may_stand_for(const struct move *move, const struct move_object *copy,
+                          const struct move_object *object)
 {
 	bool has_secret = portable_is_wrapped(&object->attributes) ||
 	                  move_object_get_class(object) == CKO_DATA;
 
-	if (has_secret && is_private(object) && !is_private(copy))
+	if (key_session_is_slot(move->target) && has_secret && is_private(object) &&
+	    !is_private(copy))
 		return false;
 	return !copy->is_matched && !copy->is_kmip;
 }
@@ -143,7 +145,7 @@ static bool is_candidate(const struct match_pass *pass, const struct move_object
                          const struct move_object *copy)
 {
 	CK_ATTRIBUTE_TYPE type;
-	return may_stand_for(copy, object) &&
+	return may_stand_for(pass->move, copy, object) &&
 	       portable_find_difference(&object->attributes, &copy->attributes, &type) !=
 	               pass->is_exact;
 }

@@ -1,9 +1,12 @@
 /* The order of a move's steps, and the handling of their failures. */
 #include "tools/cli/key/move/move_private.h"
 #include "tools/cli/key/transfer/other_token.h"
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 
 CK_OBJECT_CLASS move_object_get_class(const struct move_object *object)
 {
@@ -87,6 +90,20 @@ enum err move_check_code(struct move *move, struct move_object *object,
 }
 
 /* ---- Steps */
+
+int move_lock_settings(const struct key_session *slot)
+{
+	const char *path = slot->settings.client.config.file;
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+		fprintf(stderr,
+		        "craton: waiting for another import or export, which has locked %s\n",
+		        path);
+		flock(fd, LOCK_EX);
+	}
+	return fd;
+}
 
 enum err move_plan(struct move *move, struct complaint *complaint)
 {

@@ -46,7 +46,7 @@ enum move_outcome {
 
 	MOVE_FAILED,
 
-	/* The operator has left the object out, because one of its name was destroyed in the
+	/* The object was left out, because one of its name was destroyed in the
 	   target. */
 	MOVE_SKIPPED,
 
@@ -189,6 +189,17 @@ struct move {
 	struct progress progress;
 	struct progress_lines lines;
 };
+
+/* Returns the rule for a single key with this CKA_ID. It may share its label if `name`, by which
+ * the operator has chosen it, gives that id. */
+enum move_sharing move_choose_sharing(const char *name, struct bytes id);
+
+/*
+ * Makes the moves of one client take turns, by a lock on the settings of `slot`. Two moves at once
+ * store objects twice until they end, and cannot remove an object that is not destroyable. Returns
+ * the lock's descriptor, which the caller closes, or -1.
+ */
+int move_lock_settings(const struct key_session *slot);
 
 /* Selects all token objects, except those of a node and those that describe the token itself. */
 enum err move_select_all(struct move *move, struct complaint *complaint);
