@@ -225,7 +225,7 @@ uint32_t world_slot_for(struct world *world, const char *label, const char *cons
 	Craton__PinVerifier pin = verifier();
 	char text[65];
 	snprintf(text, sizeof text, "%s", label);
-	EVENT(SlotCreated, slot_created, text, "0123456789abcdef", &pin, &pin, count, (char **)(uintptr_t)allowed, false);
+	EVENT(SlotCreated, slot_created, text, "0123456789abcdef", &pin, &pin, count, (char **)(uintptr_t)allowed, false, NULL);
 	Craton__Event event = CRATON__EVENT__INIT;
 	event.change_case = CRATON__EVENT__CHANGE_SLOT_CREATED;
 	event.slot_created = &change_;
