@@ -492,6 +492,21 @@ static enum err unregister_spare(struct standalone *server, const char *mark,
 	return err;
 }
 
+/* `spare create` runs as root. A token that keeps its objects in files may hide root's from the
+ * nodes' user, for whom it would then open no backup, and be enrolled a second time. */
+static enum err check_spare_for_nodes(struct standalone *server, struct given_token *token)
+{
+	struct setup *probe = &token->probe;
+	if (probe->uid == geteuid() || (setup_inspect_token(probe) == ERR_OK && probe->has_domain))
+		return ERR_OK;
+
+	return complain(&server->complaint, ERR_CONFIG,
+	                "the user craton cannot use the domain keys that root has stored in the "
+	                "spare token %s. Make that user the owner of the token's files, and repeat "
+	                "this command",
+	                setup_describe_token(probe).text);
+}
+
 static enum err add_spare(struct standalone *server, struct given_token *token)
 {
 	struct standalone_sponsor sponsor;
@@ -520,6 +535,8 @@ static enum err add_spare(struct standalone *server, struct given_token *token)
 
 	err = subcommand_run(&create, &server->complaint);
 	subcommand_release(&create);
+	if (err == ERR_OK)
+		err = check_spare_for_nodes(server, token);
 	if (err != ERR_OK)
 		return err;
 
