@@ -23,7 +23,7 @@ subdir('agreement')
 subdir('pin')
 # Opens the token, watches it, and starts it afresh.
 node_health_lib = static_library('node-health',
-  'health/hardware.c', 'health/health.c', 'health/health_care.c', 'health/health_lend.c', 'health/health_probe.c', 'health/health_reclaim.c', 'health/health_record.c',
+  'health/hardware.c', 'health/health.c', 'health/health_care.c', 'health/health_era.c', 'health/health_lend.c', 'health/health_probe.c', 'health/health_reclaim.c', 'health/health_record.c',
   'health/health_restart.c', 'health/health_self_test.c', 'health/reach_worker.c', 'health/test_schedule.c',
   'proof/proof.c', 'proof/proof_record.c', 'proof/proof_samples.c', 'proof/proof_view.c',
   include_directories: top, dependencies: [node_agreement_dep, node_pin_dep, backend_selftest_dep])

@@ -3,6 +3,7 @@
 #include "backend/token/token_private.h"
 #include "common/base/array.h"
 #include "common/cryptoki/attribute/reserved_labels.h"
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -109,37 +110,92 @@ void cluster_record_text(const struct id *cluster, char text[ID_TEXT_SIZE])
  * this value is ignored as damaged, because it would leave too few numbers for the Raft log. */
 #define ERA_MAX (INT64_MAX / 4)
 
-/* Reads the token's era into *before, and replaces the record if `least` is higher. */
-static enum err update_era(struct token *token, uint64_t least, uint64_t *before,
-                           struct complaint *complaint)
+/* The record's id is a hash of the cluster's id and the era, so one wrong bit cannot make it a
+ * later era of that cluster. Release 0.6.0 and earlier ones write zero, and ignore it. */
+static struct marker mark_era(const struct id *cluster, uint64_t era)
 {
-	struct marker record = { .number = 0 };
-	CK_SESSION_HANDLE session;
-	CK_RV rv = token_keeper_enter(token, &session);
-	*before = 0;
-	if (rv == CKR_OK) {
-		rv = marker_read(token_functions(token), session, ERA_LABEL, &record);
-		*before = record.number <= ERA_MAX ? record.number : 0;
-		if (rv == CKR_OK && least > *before)
-			rv = marker_write(token_module(token), session, ERA_LABEL,
-			                  &(struct marker){ .number = least });
-		token_keeper_leave(token);
-	}
+	struct marker record = { .number = era };
+	uint8_t hash[SHA256_SIZE];
+	char text[sizeof "18446744073709551615"];
 
+	int size = snprintf(text, sizeof text, "%" PRIu64, era);
+	sha256((struct bytes[]){ { cluster->bytes, ID_SIZE }, { text, (size_t)size } }, 2, hash);
+	memcpy(record.id.bytes, hash, ID_SIZE);
+	return record;
+}
+
+static enum err judge_era_result(struct token *token, CK_RV rv, struct complaint *complaint)
+{
 	return rv == CKR_OK ? ERR_OK
 	                    : module_complain(token_module(token), complaint,
 	                                      "it can't keep the record of its era", rv);
 }
 
-enum err era_record_read(struct token *token, uint64_t *era, struct complaint *complaint)
+static bool is_outdated_by(const struct marker *record, const struct marker *next)
 {
-	return update_era(token, 0, era, complaint);
+	if (next->number == record->number)
+		return !id_equal(&next->id, &record->id);
+	return next->number > record->number;
 }
 
-enum err era_record_raise(struct token *token, uint64_t era, struct complaint *complaint)
+/* Reads the record into *before, and replaces it if `next` outdates it. `next` may be NULL. */
+static enum err update_era(struct token *token, const struct marker *next, struct marker *before,
+                           struct complaint *complaint)
 {
-	uint64_t before;
-	return era ? update_era(token, era, &before, complaint) : ERR_OK;
+	CK_SESSION_HANDLE session;
+	*before = (struct marker){ .number = 0 };
+	CK_RV rv = token_keeper_enter(token, &session);
+	if (rv != CKR_OK)
+		return judge_era_result(token, rv, complaint);
+
+	rv = marker_read(token_functions(token), session, ERA_LABEL, before);
+	if (before->number > ERA_MAX)
+		before->number = 0;
+	if (rv == CKR_OK && next && is_outdated_by(before, next))
+		rv = marker_write(token_module(token), session, ERA_LABEL, next);
+
+	token_keeper_leave(token);
+	return judge_era_result(token, rv, complaint);
+}
+
+enum err era_record_read(struct token *token, uint64_t *era, struct complaint *complaint)
+{
+	struct marker record;
+	enum err err = update_era(token, nullptr, &record, complaint);
+	*era = record.number;
+	return err;
+}
+
+enum err era_record_read_own(struct token *token, const struct id *cluster, uint64_t *era,
+                             struct complaint *complaint)
+{
+	struct marker record;
+	enum err err = update_era(token, nullptr, &record, complaint);
+
+	struct marker own = mark_era(cluster, record.number);
+	*era = id_equal(&record.id, &own.id) ? record.number : 0;
+	return err;
+}
+
+enum err era_record_raise(struct token *token, const struct id *cluster, uint64_t era,
+                          struct complaint *complaint)
+{
+	struct marker before, next = mark_era(cluster, era);
+	return era ? update_era(token, &next, &before, complaint) : ERR_OK;
+}
+
+enum err era_record_disown(struct token *token, struct complaint *complaint)
+{
+	struct marker record;
+
+	token_service_begin(token, TOKEN_WORK_SHORT);
+	CK_RV rv = marker_read(token_functions(token), token_keeper(token), ERA_LABEL, &record);
+	if (rv == CKR_OK && !id_is_zero(&record.id))
+		rv = marker_write(token_module(token), token_keeper(token), ERA_LABEL,
+		                  &(struct marker){ .number = record.number });
+	token_service_end(token);
+
+	return judge_era_result(token, rv, complaint);
 }
 
 /* ---- all records */

@@ -56,9 +56,20 @@ void cluster_record_text(const struct id *cluster, char text[ID_TEXT_SIZE]);
  * latest one. The token must be in service (token_admit). */
 enum err era_record_read(struct token *token, uint64_t *era, struct complaint *complaint);
 
-/* Records `era`, a number that rises with each restore or recovery of the cluster, in the token if
- * it is higher than the number recorded there. The token must be in service (token_admit). */
-enum err era_record_raise(struct token *token, uint64_t era, struct complaint *complaint);
+/* Works like era_record_read, but sets `*era` to 0 unless a node of `cluster` has written the
+ * record, and it is undamaged. A copy of a cluster has an id of its own, so it does not count. */
+enum err era_record_read_own(struct token *token, const struct id *cluster, uint64_t *era,
+                             struct complaint *complaint);
+
+/* Records that the token serves `cluster` in `era`, unless it has served in a higher era. The token
+ * must be in service (token_admit). */
+enum err era_record_raise(struct token *token, const struct id *cluster, uint64_t era,
+                          struct complaint *complaint);
+
+/* Makes the recorded era that of no cluster, and keeps its number. It is for a token that begins to
+ * serve a new node, and so no longer the one that wrote the record. Only the thread that opens the
+ * token may call this, between token_reopen and token_admit. */
+enum err era_record_disown(struct token *token, struct complaint *complaint);
 
 #define TOKEN_RECORD_COUNT 3
 extern const char *const token_record_labels[TOKEN_RECORD_COUNT];

@@ -314,6 +314,11 @@ RULE(FINDING_ONLY_OLD_MAY_SERVE, "no_member_serves", CRITICAL, TRAIT_FAILS | TRA
 	"no upgraded node serves applications, and this craton cannot tell whether the older ones "
 	"do",
 	"ask them with the craton of their release, or upgrade them all; see upgrade.md")
+RULE(FINDING_SUPERSEDED, "superseded", CRITICAL, TRAIT_FAILS,
+	"accepts no more changes, because it was restored or recovered elsewhere at $1, with one "
+	"of its tokens",
+	"its keys still work. Save a backup, move the applications, and stop it for good. To keep "
+	"this one instead, see \"Restored beside a living cluster\" in recovery.md")
 RULE(FINDING_LAST_TOKEN, "last_token", WARNING, TRAIT_CLAUSE,
 	"one more token failure stops all keys: 1 of $1 tokens works, and a witness has none",
 	"bring back a missing token, or run `craton member replace NAME`, before you stop the node "

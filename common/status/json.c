@@ -347,6 +347,8 @@ static void add_facts(json_t *document, const struct cluster_view *view,
 		json_put(document, "periods", status_periods_to_json(facts->periods));
 	if (facts->resident)
 		json_put(document, "resident", status_resident_to_json(view));
+	if (facts->later_era)
+		json_put_unsigned(document, "later_era", facts->later_era);
 	if (facts->domain_replaced_ms)
 		json_put_signed(document, "domain_replaced_ms", facts->domain_replaced_ms);
 	add_backup(json_put(document, "backup", json_object()), view);

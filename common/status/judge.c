@@ -302,6 +302,9 @@ static void judge_facts(const struct judging *judging, const Craton__Status *fac
 	judge_sharing(judging);
 	judge_pending_pins(judging, FINDING_SO_PIN_PENDING, facts->pending_so_pins);
 	judge_pending_pins(judging, FINDING_USER_PIN_PENDING, facts->pending_user_pins);
+	if (facts->later_era)
+		judge_report(judging, FINDING_SUPERSEDED, CLUSTER,
+		             DETAILS(status_format_time((int64_t)(facts->later_era / 1000)).text));
 	judge_invitations(judging);
 	judge_holders_certificates(judging);
 	judge_tokens(judging, facts);

@@ -20,11 +20,16 @@ static int64_t shorten_hash(uint64_t hash)
 	return (int64_t)(hash >> 5) + 1;
 }
 
+static uint64_t add_bytes(uint64_t hash, const uint8_t *bytes, size_t size)
+{
+	for (size_t i = 0; i < size; i++)
+		hash = (hash ^ bytes[i]) * FNV_PRIME;
+	return hash;
+}
+
 static uint64_t add_text(uint64_t hash, const char *text)
 {
-	for (size_t i = 0, size = strlen(text); i <= size; i++)
-		hash = (hash ^ (uint8_t)text[i]) * FNV_PRIME;
-	return hash;
+	return add_bytes(hash, (const uint8_t *)text, strlen(text) + 1);
 }
 
 int64_t mark_text(const char *text)
@@ -35,6 +40,13 @@ int64_t mark_text(const char *text)
 int64_t mark_token(const char *model, const char *serial)
 {
 	return shorten_hash(add_text(add_text(FNV_BASIS, model), serial));
+}
+
+int64_t mark_token_info(const CK_TOKEN_INFO *info)
+{
+	uint64_t hash = add_bytes(FNV_BASIS, info->label, sizeof info->label);
+	hash = add_bytes(hash, info->model, sizeof info->model);
+	return shorten_hash(add_bytes(hash, info->serialNumber, sizeof info->serialNumber));
 }
 
 /* The files are read only once, because a node must report its vitals while its disk hangs. */

@@ -4,6 +4,7 @@
  *
  * Nodes of different releases compare their marks, so the hashes must never change. */
 #pragma once
+#include "common/cryptoki/cryptoki.h"
 #include <stdint.h>
 
 /* The owner's word for a host or a device that fails together with no other. */
@@ -14,6 +15,9 @@ int64_t mark_text(const char *text);
 
 /* Returns the mark of a token with this model and serial number, both without padding. */
 int64_t mark_token(const char *model, const char *serial);
+
+/* Returns the mark of a token's label, model and serial number, for its TokenRecord. */
+int64_t mark_token_info(const CK_TOKEN_INFO *info);
 
 /* Returns the mark of this host's name and machine id. A container has one of its own. */
 int64_t mark_machine(void);

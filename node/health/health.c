@@ -137,6 +137,7 @@ static void look(struct health *health)
 		[TOKEN_WORK_SHORT] = node->config->answer_limit_ms, [TOKEN_WORK_LONG] = node->config->generate_limit_ms
 	};
 	struct token_call call;
+	health_watch_era(health);
 	heed_signals(health);
 	if (is_told_to_stop(health))
 		return;
@@ -208,6 +209,7 @@ struct health *health_start(struct node *node)
 	if (!health)
 		return NULL;
 	health->node = node;
+	health->running_ms = health->resumed_ms = clock_boot_ms();
 	pthread_mutex_init(&health->lock, NULL);
 	pthread_cond_init(&health->changed, NULL);
 	health->is_watched = quiet_thread_start(&health->watch_thread, watch, health);

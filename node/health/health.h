@@ -14,6 +14,9 @@
 
 struct health;
 
+/* The time between two health checks of a token that reports no error. */
+constexpr int64_t HEALTH_CHECK_MS = 5000;
+
 /* Starts the two threads that open and watch the token. Returns without waiting for the token.
  * Returns NULL if memory runs out or a thread cannot be started. */
 struct health *health_start(struct node *node);
@@ -49,6 +52,14 @@ bool health_await(struct health *health, deadline_ms deadline);
 /* Reports a token error, so that the next health check runs soon. Any thread may call this, and it
  * does not wait for the check. */
 void health_tell(struct health *health);
+
+/* Keeps a new key from overtaking the news that the cluster was restored elsewhere
+ * (store/cluster/superseded.h). If this node's token has shown a later era, it commits that first.
+ *
+ * The nodes of a standalone server start and pause together, and only one of them may have the
+ * token that shows the later era. So there it also waits until a few seconds after such a start or
+ * pause. Returns the errors of node_propose. Any thread may call this. Accepts NULL. */
+[[nodiscard]] enum err health_await_era(struct health *health, deadline_ms deadline);
 
 /* Reports a result that has failed a check, so that the token's self-test runs soon. Any thread may
  * call this as often as it likes: the rate of the tests is bounded. */

@@ -12,11 +12,9 @@
 #include "node/pin/pin_watch.h"
 #include "node/proof/proof.h"
 #include "node/restart.h"
-#include "store/transfer/refounding.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define CHECK_MS 5000          /* between two looks at a token that nobody complains of */
 #define LEAVING_MS 100         /* for calls that are in it, before one looks again */
 
 enum node_state health_state_of(enum err err)
@@ -154,13 +152,6 @@ enum err health_open_token(struct health *health, bool reinitialises, struct com
 	return err;
 }
 
-static void record_era(struct node *node)
-{
-	struct complaint why = { "" };
-	if (era_record_raise(node->token, directory_era(node->directory), &why) != ERR_OK)
-		log_warn("node", "era not recorded in token reason=\"%s\"", why.text);
-}
-
 /* From an open token to one that serves. */
 static enum err take_in(struct health *health, struct complaint *why)
 {
@@ -171,7 +162,7 @@ static enum err take_in(struct health *health, struct complaint *why)
 	if (err != ERR_OK)
 		return err;
 	token_admit(node->token);
-	record_era(node);
+	health_check_era(health);
 	err = health_probe(health, why);
 	if (err != ERR_OK)
 		return err;
@@ -241,6 +232,7 @@ static void check(struct health *health)
 	struct node *node = health->node;
 	CK_RV rv = domain_probe(node->domain);
 	if (rv == CKR_OK) {
+		health_check_era(health);
 		health_write_record(health);
 		recount_domains(node);
 		token_trim_pool(node->token);
@@ -326,7 +318,7 @@ void *health_care(void *context)
 {
 	thread_set_name("health-care");
 	struct health *health = context;
-	health->recovery = (struct token_recovery){ .first_step = RECOVERY_NEW_SESSION, .interval_ms = CHECK_MS };
+	health->recovery = (struct token_recovery){ .first_step = RECOVERY_NEW_SESSION, .interval_ms = HEALTH_CHECK_MS };
 	if (try_first(health)) {
 		if (health->first == ERR_OK)
 			finish_opening(health, ERR_OK, &(struct complaint){ "" });

@@ -57,6 +57,17 @@ struct health {
 	 * last written to the token. Only the care thread uses it. */
 	uint64_t recorded_generation;
 
+	/* The era that was last written to the token, and the token generation of that time. Only
+	 * the care thread writes them. */
+	_Atomic uint64_t recorded_era, era_generation;
+
+	/* The highest era of this cluster that the token has shown above the node's own, or 0. */
+	_Atomic uint64_t later_era;
+
+	/* The times by clock_boot_ms at which the watch thread last ran, and at which the node came
+	 * up or last resumed after a pause of its process. */
+	_Atomic int64_t running_ms, resumed_ms;
+
 	/* The approximate count of objects created in the token (adapt_count) after the module was
 	 * last reinitialised to free leaked memory. Only the care thread uses it. */
 	uint64_t reclaimed_count;
@@ -153,6 +164,14 @@ enum err health_prefer_domain(struct health *health, struct complaint *why);
 /* Writes the cluster's id to the token, once after each reopening (health_record.c). A failure is
  * only logged. The care thread calls this while the token accepts calls. */
 void health_write_record(struct health *health);
+
+/* Writes the node's era to the token, and ends the cluster's changes if the token shows a later one
+ * (health_era.c). The care thread calls this while the token accepts calls. */
+void health_check_era(struct health *health);
+
+/* Asks for a health check after a pause of the process, and when a joining node has learned its era
+ * (health_era.c). The watch thread calls this in each turn. */
+void health_watch_era(struct health *health);
 
 /* Returns true if another process wants to use the token and the node is not stopping
  * (health_lend.c). */

@@ -44,6 +44,10 @@ enum err health_read_record(struct health *health, struct complaint *why)
 
 	if (cluster_record_open(node->token, is_fresh, &health->recorded_cluster, why) != ERR_OK)
 		warn_of_record(why);
+
+	/* The token may come from a restore that was given up, which must not stop this cluster. */
+	if (is_fresh && era_record_disown(node->token, why) != ERR_OK)
+		log_warn("node", "era not recorded in token reason=\"%s\"", why->text);
 	*why = (struct complaint){ "" };
 
 	return is_fresh && founds_alone && health_has_recorded_cluster(health)

@@ -5,6 +5,7 @@
 #include "common/base/array.h"
 #include "common/base/log/log.h"
 #include "common/base/log/reminder.h"
+#include "node/health/health.h"
 #include "node/object/period.h"
 #include "node/proof/proof.h"
 #include "common/cryptoki/key/kmip_head.h"
@@ -247,6 +248,10 @@ static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *cha
 	struct request_record record;
 	created->is_quick_leader = clock_us() - creation->begun_us < QUICK_US &&
 	                           consensus_leads(context->node->consensus);
+
+	enum err err = health_await_era(context->node->health, deadline_in(context->patience_ms));
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "changing the directory");
 
 	context->deadline = deadline_in(context->patience_ms);
 	CK_RV rv = growth_commit(context, &creation->key, &event,

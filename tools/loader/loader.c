@@ -46,6 +46,9 @@ static const struct return_code_text {
 	REASON(CKR_USER_NOT_LOGGED_IN, "the login has been ended", "run the command again"),
 	REASON(CKR_SESSION_READ_ONLY, "this client's rights in the slot allow no change",
 	       "use a client with the rights `all`, as `craton client list` shows them"),
+	REASON(CKR_FUNCTION_REJECTED, "the cluster refuses the request",
+	       "it may have been restored elsewhere, or have revoked this client; see `craton "
+	       "status` and `craton doctor`"),
 	REASON(CKR_TOKEN_WRITE_PROTECTED, "the slot refuses software keys",
 	       "an administrator attaches a key of the members' tokens with `craton key attach`, "
 	       "or runs `craton slot set SLOT --software-keys allow`"),

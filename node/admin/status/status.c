@@ -20,6 +20,7 @@
 #include "store/repair.h"
 #include "store/size.h"
 #include "store/cluster/former_domains.h"
+#include "store/cluster/superseded.h"
 #include "common/token/choice.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -345,6 +346,7 @@ static bool add_cluster_facts(struct node *node, bool names_keys, Craton__Status
 	       add_space(node, body) && members_describe(node, body) && add_grace(node, body) &&
 	       add_approvals(node, body) && verify_describe(node, body) == ERR_OK &&
 	       backup_failures_describe(node, body) == ERR_OK &&
+	       directory_read_later_era(node->directory, &body->later_era) == ERR_OK &&
 	       upkeep_add_due_certificates(node, body) &&
 	       pending_pins_describe(node, names_keys, body) &&
 	       periods_describe(node, names_keys, body) &&

@@ -234,7 +234,19 @@ static void check_record(struct token *token)
 {
 	struct complaint complaint = { "" };
 	uint64_t era = 0;
-	check_done(era_record_raise(token, 7, &complaint), &complaint);
+	const struct id cluster = { { 1 } }, copy = { { 2 } };
+	check_done(era_record_raise(token, &cluster, 7, &complaint), &complaint);
+	check_done(era_record_read(token, &era, &complaint), &complaint);
+	CHECK_EQUAL(era, 7);
+
+	check_done(era_record_read_own(token, &cluster, &era, &complaint), &complaint);
+	CHECK_EQUAL(era, 7);
+	check_done(era_record_read_own(token, &copy, &era, &complaint), &complaint);
+	CHECK_EQUAL(era, 0);
+
+	check_done(era_record_disown(token, &complaint), &complaint);
+	check_done(era_record_read_own(token, &cluster, &era, &complaint), &complaint);
+	CHECK_EQUAL(era, 0);
 	check_done(era_record_read(token, &era, &complaint), &complaint);
 	CHECK_EQUAL(era, 7);
 }

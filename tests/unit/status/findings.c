@@ -606,6 +606,13 @@ static void unfinished_upgrade_and_lowered_audit_are_noted(void)
 	CHECK_BOTH("upgrade_ready");
 }
 
+static void restore_elsewhere_is_reported(void)
+{
+	cluster_reset(3);
+	a->status.later_era = (uint64_t)NOW_MS * 1000;
+	CHECK_BOTH("superseded");
+}
+
 static void waiting_acts_and_roots_wait_are_announced(void)
 {
 	static uint8_t key[32];
@@ -787,8 +794,8 @@ static void vitals_of_other_releases_are_read_and_short_ones_refused(void)
 }
 
 TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_page),
-      SAY(failed_reload_fails), SAY(wrong_token_has_one_finding),
-      SAY(only_long_running_node_counts_as_unchecked),
+      SAY(restore_elsewhere_is_reported), SAY(failed_reload_fails),
+      SAY(wrong_token_has_one_finding), SAY(only_long_running_node_counts_as_unchecked),
       SAY(partial_status_does_not_speak_for_the_cluster),
       SAY(certificate_has_the_finding_of_its_remaining_time),
       SAY(due_certificate_of_any_member_in_contact_is_reported),
