@@ -515,6 +515,44 @@ static void rotation_keeps_the_saved_file_and_backups_of_a_cluster_with_the_same
 	remove_tree(many);
 }
 
+static void save_earlier_days(const char *where, int days)
+{
+	char name[BACKUP_NAME_SIZE], path[300];
+	CHECK_EQUAL(mkdir(where, 0700), 0);
+
+	for (int day = 1; day <= days; day++) {
+		backup_name(name, &cluster, FAKE_BACKUP_TAKEN_MS - day * INT64_C(86400000));
+		snprintf(path, sizeof path, "%s/%s", where, name);
+		CHECK_EQUAL(RUN("save", path), COMMAND_OK);
+	}
+}
+
+static void rotation_keeps_the_last_backup_from_before_a_restore(void)
+{
+	char many[160];
+	snprintf(many, sizeof many, "%s", in_folder("many"));
+	fake_backups_reset();
+	save_earlier_days(many, 3);
+
+	nodes[0].era = nodes[1].era = 5;
+	CHECK_EQUAL(RUN("save", "--folder", many, "--keep", "1"), COMMAND_OK);
+	CHECK_EQUAL(count(many, ".backup"), 2);
+	remove_tree(many);
+}
+
+static void backup_without_a_majority_displaces_no_other(void)
+{
+	char many[160];
+	snprintf(many, sizeof many, "%s", in_folder("many"));
+	fake_backups_reset();
+	save_earlier_days(many, 2);
+
+	nodes[0].is_cut_off = nodes[1].is_cut_off = true;
+	CHECK_EQUAL(RUN("save", "--folder", many, "--keep", "1"), COMMAND_OK);
+	CHECK_EQUAL(count(many, ".backup"), 3);
+	remove_tree(many);
+}
+
 static void start_nodes(void)
 {
 	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
@@ -540,6 +578,8 @@ TESTS_WITH("cli backup", start_nodes, stop_nodes, SAY(a_backup_is_saved_checked_
            SAY(a_member_without_its_token_is_passed_over), SAY(a_full_disk_leaves_nothing_behind),
            SAY(damaged_and_short_files_are_told_from_whole_ones),
            SAY(a_folder_keeps_the_newest_backups_and_every_other_file),
+           SAY(rotation_keeps_the_last_backup_from_before_a_restore),
+           SAY(backup_without_a_majority_displaces_no_other),
            SAY(a_new_backup_stays_after_the_clock_was_set_back),
            SAY(an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent),
            SAY(second_member_replaces_a_damaged_backup),

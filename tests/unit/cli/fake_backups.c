@@ -49,6 +49,7 @@ void fake_backups_take(struct backup_node *node)
 	head.cluster = (ProtobufCBinaryData){ ID_SIZE, (uint8_t *)(uintptr_t)cluster.bytes };
 	head.domain = (ProtobufCBinaryData){ sizeof domain, (uint8_t *)(uintptr_t)domain };
 	head.taken_ms = node->has_clock ? clock_wall_ms() : FAKE_BACKUP_TAKEN_MS;
+	head.era = node->era;
 	head.objects = OBJECTS;
 	head.slots = 1;
 	head.is_checked = true;

@@ -44,6 +44,7 @@ extern struct backup_node {
 	Craton__Fault fault; /* The reply to BackupBegin. */
 	bool is_cut_off;     /* The status shows no contact with a majority. */
 	bool cannot_commit;  /* BackupEnd finds no majority. */
+	uint64_t era;        /* The era of its backups. */
 	uint32_t stray_slot; /* The slot of the backup's last object, unless it is 0. */
 
 } backup_nodes[2];

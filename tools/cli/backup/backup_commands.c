@@ -139,8 +139,11 @@ static void show(const struct save *save, const struct backup_contents *contents
 static enum err rotate(struct save *save, struct complaint *complaint)
 {
 	unsigned removed;
-	if (!save->keep)
+
+	/* An older file may have changes that a member without a majority lacks. */
+	if (!save->keep || save->members.is_cut_off)
 		return ERR_OK;
+
 	enum err err = backup_folder_rotate(save->options->folder, &save->members.cluster,
 	                                    save->file.path, save->keep, &removed, complaint);
 	if (err == ERR_OK && removed && !save->options->json)

@@ -212,6 +212,18 @@ static int compare(const void *left, const void *right, void *soon)
 	return order ? order : strcmp(a, b); /* all begin alike, and the time follows */
 }
 
+/* The last backup from before a restore or recovery may have keys that no later one has. */
+static bool ends_other_era(const struct entries *entries, const struct backup_entry *entry,
+                           const struct backup_entry *saved)
+{
+	for (const struct backup_entry *other = entries->list;
+	     other < entries->list + entries->count; other++)
+		if (other->era == entry->era && (other->index > entry->index ||
+		                                 (other->index == entry->index && other > entry)))
+			return false;
+	return entry->era != saved->era;
+}
+
 enum err backup_folder_rotate(const char *folder, const struct id *cluster, const char *saved,
                               uint64_t keep, unsigned *removed, struct complaint *complaint)
 {
@@ -224,8 +236,16 @@ enum err backup_folder_rotate(const char *folder, const struct id *cluster, cons
 		qsort_r(entries.list, entries.count, sizeof *entries.list, compare, soon);
 
 	size_t surplus = count_surplus(folder, &entries, keep - 1);
-	for (size_t i = 0; err == ERR_OK && i < surplus; i++, ++*removed)
+	struct backup_entry latest;
+	if (!read_entry(saved, cluster, &latest))
+		surplus = 0;
+
+	for (size_t i = 0; err == ERR_OK && i < surplus; i++) {
+		if (ends_other_era(&entries, &entries.list[i], &latest))
+			continue;
 		err = remove_entry(folder, &entries.list[i], complaint);
+		++*removed;
+	}
 	free(entries.list);
 	return err;
 }

@@ -26,9 +26,8 @@ enum err backup_folder_next(const char *folder, const struct id *cluster, int64_
  * Removes the oldest backups of `cluster` until `keep` sound ones are left, and sets `*removed` to
  * the number of files removed. Files with other names or other contents are not touched. `saved` is
  * the path of the backup that was just saved. It always stays, even if its name is not the newest,
- * because the clock may have been set back. Returns ERR_IO if the folder cannot be read or a file
- * cannot be removed.
- */
+ * because the clock may have been set back. So does the last backup of each other era. Returns
+ * ERR_IO if the folder cannot be read or a file cannot be removed. */
 enum err backup_folder_rotate(const char *folder, const struct id *cluster, const char *saved,
                               uint64_t keep, unsigned *removed, struct complaint *complaint);
 
