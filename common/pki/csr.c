@@ -8,6 +8,8 @@
 /* The largest encoding of a request's signature algorithm, in bytes. RSA-PSS needs about 70. */
 #define ALGORITHM_SIZE_MAX 80
 
+#define URI_SCHEME "craton:"
+
 /* Returns a request without a signature, or NULL. The version is set although it is the default,
  * because OpenSSL 3.5 refuses to verify a request whose version was never set. */
 static X509_REQ *build_request(EVP_PKEY *key, const struct identity *identity,
@@ -168,6 +170,41 @@ bool pki_csr_is_for(const void *data, size_t size, const struct identity *identi
 	bool is_for = text != NULL;
 	free(text);
 	return is_for;
+}
+
+/* The search is in the encoding, so it also covers repeated and malformed extensions. */
+static bool has_other_uri(const char *der, size_t size, const char *own)
+{
+	const char *end = der + size;
+	size_t own_size = strlen(own);
+
+	for (const char *at = der + 1; at + strlen(URI_SCHEME) <= end; at++) {
+		if (strncasecmp(at, URI_SCHEME, strlen(URI_SCHEME)) != 0)
+			continue;
+
+		/* The byte before a name is its length. */
+		bool is_own = (unsigned char)at[-1] == own_size && at + own_size <= end &&
+		              memcmp(at, own, own_size) == 0;
+		if (!is_own)
+			return true;
+	}
+	return false;
+}
+
+bool pki_csr_names_other(const void *data, size_t size, const struct identity *identity)
+{
+	char own[IDENTITY_TEXT_SIZE];
+	identity_text(identity, own);
+
+	unsigned char *der = nullptr;
+	X509_REQ *request = decode_request(data, size);
+	int der_size = request ? i2d_X509_REQ(request, &der) : 0;
+	bool names_other = der_size <= 0 || has_other_uri((char *)der, (size_t)der_size, own);
+
+	OPENSSL_free(der);
+	X509_REQ_free(request);
+	ERR_clear_error();
+	return names_other;
 }
 
 enum err pki_csr_read(const char *path, EVP_PKEY **public_key, char **text,

@@ -31,6 +31,10 @@ char *pki_csr_rebuild(const void *data, size_t size, const struct identity *iden
  * request, so it must not be passed on. */
 bool pki_csr_is_for(const void *data, size_t size, const struct identity *identity);
 
+/* Returns true if the request has a craton: URI other than that of `identity`, or cannot be parsed.
+ */
+bool pki_csr_names_other(const void *data, size_t size, const struct identity *identity);
+
 /* Works like pki_csr_parse, but reads a user's file in any format that key_file_read accepts.
  * Returns ERR_NOT_FOUND if the file does not exist. Unless `text` is NULL, *text receives the
  * verified request alone in PEM form, or NULL if memory runs out. The caller frees it. */

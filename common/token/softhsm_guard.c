@@ -83,7 +83,7 @@ static bool store_content(const struct rewrite *rewrite, const struct buf *conte
 		return overwrite_sector(rewrite, content);
 
 	const struct file_options options = { .access = FILE_ACCESS(rewrite->mode,
-		                                                    FILE_TRY_OWNER) };
+		                                                    FILE_TRUST_OWNER) };
 	return file_save(rewrite->path.text, (struct bytes){ content->data, size }, &options,
 	                 NULL) == ERR_OK;
 }

@@ -116,13 +116,23 @@ bool file_access_keeps_readers(mode_t mode, bool keeps_user, bool keeps_group)
 	return (keeps_user || is_for_all) && (keeps_group || is_for_group == is_for_all);
 }
 
+static bool is_for_secret(struct file_access access)
+{
+	return !(access.mode & S_IROTH);
+}
+
 static bool passes_access_on(const struct file_place *old, struct file_access access)
 {
 	if (!old->exists || access.rule == FILE_RESET_ACCESS)
 		return false;
 	if (access.rule == FILE_SET_OWNER)
 		return old->status.st_uid == (access.user == (uid_t)-1 ? geteuid() : access.user);
-	return access.rule != FILE_TRY_OWNER || !file_place_is_planted(old);
+	if (access.rule != FILE_TRY_OWNER)
+		return true;
+
+	if (is_for_secret(access))
+		return !file_is_other_user(old->status.st_uid);
+	return !file_place_is_planted(old);
 }
 
 bool file_access_apply(int fd, struct file_access access, const struct file_place *old)
@@ -146,7 +156,7 @@ bool file_access_apply(int fd, struct file_access access, const struct file_plac
 		return set_new_access(fd, access);
 
 	/* Craton refuses a secret that a group can read, unless the file is root's. */
-	bool is_secret = !(access.mode & S_IROTH);
+	bool is_secret = is_for_secret(access);
 	bool leaves_root = old->status.st_uid == 0 && !keeps_user;
 	if (is_secret && (mode & S_IRWXG) && (!keeps_group || leaves_root))
 		return set_new_access(fd, access);

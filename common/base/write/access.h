@@ -7,15 +7,20 @@
  *     is only for its owner, and for readers that were chosen: by an access control list, or as
  *     the group of a file of root's.
  *   - A secret is for its owner alone if it cannot keep its group, or cannot stay root's.
- *   - Under FILE_TRY_OWNER, a file that another user has put into a folder like /tmp passes nothing
- *     on. Otherwise that user could collect a new key. */
+ *   - Under FILE_TRY_OWNER, another user's file passes nothing on to a secret. Otherwise that user
+ *     could collect a new key by taking its name. In a folder like /tmp, this holds for all files.
+ */
 #pragma once
 #include "common/base/write/place.h"
 
 /* The rule for the owner and group of a replaced file. Only root can always keep them. */
 enum file_owner_rule {
-	/* They are kept as far as this process can. */
+	/* They are kept as far as this process can, but a secret goes to no other user. */
 	FILE_TRY_OWNER,
+
+	/* They are kept as far as this process can. The caller knows that the old file's owner may
+	 * have the content, for example because it is a copy of that user's file. */
+	FILE_TRUST_OWNER,
 
 	/* The write fails if they cannot be kept, and if that changes who can read the file. */
 	FILE_KEEP_READERS,

@@ -255,8 +255,9 @@ enum err file_keep_old(const char *path, struct complaint *complaint)
 {
 	struct stat status;
 	bool is_public = stat(path, &status) == 0 && (status.st_mode & S_IROTH);
-	const struct file_options options = { FILE_ACCESS(is_public ? 0644 : 0600, FILE_TRY_OWNER),
-		                              .model = path };
+	const struct file_options options = {
+		FILE_ACCESS(is_public ? 0644 : 0600, FILE_TRUST_OWNER), .model = path
+	};
 
 	struct path old = path_format("%s.old", path);
 	struct buf text = { .size_max = OLD_SIZE_MAX };

@@ -42,7 +42,7 @@ static bool fail_with(int number)
 
 /* ---- walking a path */
 
-static bool is_other_user(uid_t user)
+bool file_is_other_user(uid_t user)
 {
 	return user != 0 && user != geteuid();
 }
@@ -51,7 +51,7 @@ bool file_place_is_planted(const struct file_place *place)
 {
 	const mode_t shared = S_ISVTX | S_IWOTH;
 	struct stat folder;
-	return is_other_user(place->status.st_uid) && fstat(place->folder, &folder) == 0 &&
+	return file_is_other_user(place->status.st_uid) && fstat(place->folder, &folder) == 0 &&
 	       (folder.st_mode & shared) == shared && folder.st_uid != place->status.st_uid;
 }
 

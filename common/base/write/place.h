@@ -36,6 +36,9 @@ bool file_place_open(const char *path, struct file_place *out);
 /* Closes the folder, unless it is closed already. errno is preserved. */
 void file_place_close(struct file_place *place);
 
+/* Returns true if `user` is neither root nor this process's user. */
+bool file_is_other_user(uid_t user);
+
 /* Returns true if another user has put the file into a folder like /tmp. */
 bool file_place_is_planted(const struct file_place *place);
 

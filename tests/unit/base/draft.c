@@ -95,11 +95,25 @@ static void replaced_file_keeps_owner_group_and_mode(void)
 	NEED_ROOT();
 	begin_case(0440);
 	CHECK_EQUAL(chown("file", OTHER_USER, THIRD_USER), 0);
-	CHECK_EQUAL(write_secret("file"), ERR_OK);
+	const struct file_options trusting = { .access = FILE_ACCESS(0600, FILE_TRUST_OWNER) };
+	CHECK_EQUAL(file_save("file", NEW, &trusting, nullptr), ERR_OK);
 
 	CHECK_EQUAL(read_status("file").st_uid, OTHER_USER);
 	CHECK_EQUAL(read_status("file").st_gid, THIRD_USER);
 	CHECK_EQUAL(read_status("file").st_mode, S_IFREG | 0440);
+}
+
+static void secret_inherits_nothing_from_another_users_file(void)
+{
+	NEED_ROOT();
+	begin_case(0640);
+	CHECK_EQUAL(chown("file", OTHER_USER, THIRD_USER), 0);
+	CHECK_EQUAL(file_keep_old("file", nullptr), ERR_OK);
+	CHECK_EQUAL(write_secret("file"), ERR_OK);
+
+	CHECK_EQUAL(read_status("file").st_uid, 0);
+	CHECK_EQUAL(read_status("file").st_mode, S_IFREG | 0600);
+	CHECK_EQUAL(read_status("file.old").st_uid, OTHER_USER);
 }
 
 static void replaced_file_keeps_its_acl_and_gets_none_from_its_folder(void)
@@ -141,6 +155,10 @@ static void other_user_collects_no_secret_in_a_shared_folder(void)
 
 	CHECK_EQUAL(write_secret("link"), ERR_IO);
 	CHECK_EQUAL(write_secret("file"), ERR_OK);
+	CHECK_EQUAL(read_status("file").st_uid, 0);
+
+	CHECK_EQUAL(chown("file", OTHER_USER, 0), 0);
+	CHECK_EQUAL(file_write("file", "", 0, 0644), ERR_OK);
 	CHECK_EQUAL(read_status("file").st_uid, 0);
 }
 
@@ -386,6 +404,7 @@ static void link_with_the_drafts_name_is_left_alone(void)
 TESTS_WITH("base: draft", set_up, tear_down, SAY(replaced_file_keeps_owner_group_and_mode),
            SAY(replaced_file_keeps_its_acl_and_gets_none_from_its_folder),
            SAY(secret_inherits_no_access_for_all),
+           SAY(secret_inherits_nothing_from_another_users_file),
            SAY(other_user_collects_no_secret_in_a_shared_folder),
            SAY(user_who_cannot_keep_the_readers_fails_only_if_asked),
            SAY(public_file_that_loses_its_group_stays_readable),

@@ -80,10 +80,54 @@ static void replaced_key_keeps_its_owner_and_gets_no_wider_mode(void)
 	begin_case();
 	runner_check(ISSUE "--output web --user 1234", 0, "");
 	CHECK_EQUAL(chmod("web/client-web.key", 0640), 0);
-	runner_check(ISSUE "--output web --force", 0, "");
+	runner_check(ISSUE "--output web --force --user 1234", 0, "");
 	CHECK_EQUAL(stat("web/client-web.key", &status), 0);
 	CHECK_EQUAL(status.st_uid, 1234);
 	CHECK_EQUAL(status.st_mode & ALLPERMS, 0600);
+}
+
+static uid_t read_owner(const char *path)
+{
+	struct stat status;
+	CU_ASSERT_EQUAL_FATAL(stat(path, &status), 0);
+	return status.st_uid;
+}
+
+static void plant_file(const char *path)
+{
+	runner_write(path, "");
+	CU_ASSERT_FATAL(chmod(path, 0600) == 0 && chown(path, 1234, 1234) == 0);
+}
+
+static void new_key_replaces_another_users_file_only_with_user(void)
+{
+	if (geteuid() != 0)
+		CHECK_SKIP("only root can give a file away");
+
+	begin_case();
+	CHECK_EQUAL(mkdir("web", 0755), 0);
+	plant_file("web.tar");
+	plant_file("web/client-web.key");
+	runner_check(ISSUE "--output web.tar --force", 1, "");
+	runner_check(ISSUE "--output web --force", 1, "");
+	CU_ASSERT_STRING_EQUAL(runner_read("web.tar"), "");
+	CU_ASSERT_STRING_EQUAL(runner_read("web/client-web.key"), "");
+
+	runner_check(ISSUE "--output web.tar --force --user 77", 0, "");
+	runner_check(ISSUE "--output web --force --user 77", 0, "");
+	CHECK_EQUAL(read_owner("web.tar"), 0);
+	CHECK_EQUAL(read_owner("web/client-web.key"), 77);
+}
+
+static void key_that_is_certified_again_stays_with_its_user(void)
+{
+	if (geteuid() != 0)
+		CHECK_SKIP("only root can give a file away");
+
+	begin_case();
+	runner_check(ISSUE "--output web --user 1234", 0, "");
+	runner_check(ISSUE "--output web --force --key web/client-web.key", 0, "");
+	CHECK_EQUAL(read_owner("web/client-web.key"), 1234);
 }
 
 static void file_is_replaced_only_with_force(void)
@@ -220,6 +264,27 @@ static void request_is_not_made_for_a_key_that_another_user_has_planted(void)
 	CHECK_EQUAL(chown("shared/client-web.key", 1234, 1234), 0);
 	runner_check(ISSUE "--output shared", 1, "another user's file");
 	CHECK_EQUAL(runner_read_mode("shared/client-web.csr"), -1);
+
+	/* In such a folder, even --user does not vouch for the file. */
+	runner_check(ISSUE "--output shared --user 1234", 1, "");
+	CHECK_EQUAL(runner_read_mode("shared/client-web.csr"), -1);
+
+	CHECK_EQUAL(chmod("shared", 0755), 0);
+	runner_check(ISSUE "--output shared", 1, "");
+	CHECK_EQUAL(runner_read_mode("shared/client-web.csr"), -1);
+}
+
+static void request_for_another_identity_is_not_handed_on(void)
+{
+	begin_case();
+	CHECK_EQUAL(unlink("ca/authority.key"), 0);
+	runner_check("certificate issue client:web2 --authority ca --output .", 1, "");
+	runner_check(ISSUE "--output . --csr client-web2.csr", 1, "");
+	CHECK_EQUAL(runner_read_mode("client-web.checked.csr"), -1);
+
+	runner_check(ISSUE "--output .", 1, "");
+	runner_check(ISSUE "--output . --csr client-web.csr", 1, "");
+	CHECK_EQUAL(runner_read_mode("client-web.checked.csr"), 0644);
 }
 
 /* ---- refusals */
@@ -341,6 +406,9 @@ TESTS_WITH("cli: issue", NULL, runner_leave_folder,
            SAY(certificate_has_a_new_key_and_serial_and_cannot_issue),
            SAY(given_certificate_must_fit_the_authority_the_identity_and_the_key),
            SAY(weak_or_exposed_key_is_refused),
+           SAY(new_key_replaces_another_users_file_only_with_user),
+           SAY(key_that_is_certified_again_stays_with_its_user),
+           SAY(request_for_another_identity_is_not_handed_on),
            SAY(request_is_not_made_for_a_key_that_another_user_has_planted),
            SAY(key_of_a_request_is_private_and_stays_until_its_certificate_comes),
            SAY(failed_rename_is_reported_and_leaves_no_settings), SAY(wrong_options_issue_nothing),

@@ -36,7 +36,7 @@ bool backup_file_can_resume(const char *folder, const char *name)
 	struct stat status;
 	struct path part = path_join(folder, name);
 	return lstat(part.text, &status) == 0 && status.st_nlink == 1 &&
-	       file_check_leftover(part.text, NULL) == ERR_OK;
+	       !file_is_other_user(status.st_uid);
 }
 
 static enum err name_part(struct backup_file *file, const struct id *id,

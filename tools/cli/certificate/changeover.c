@@ -166,7 +166,7 @@ static enum err copy_key_access(const char *path, const struct file_place *prese
 {
 	int fd = file_open(path, O_RDONLY, 0);
 	bool is_copied = fd >= 0 &&
-	                 file_access_apply(fd, FILE_ACCESS(0600, FILE_TRY_OWNER), present) &&
+	                 file_access_apply(fd, FILE_ACCESS(0600, FILE_TRUST_OWNER), present) &&
 	                 fsync(fd) == 0;
 	enum err err = is_copied ? ERR_OK : file_report(path, complaint);
 	if (fd >= 0)

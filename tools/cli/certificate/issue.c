@@ -187,6 +187,8 @@ static enum err write_request(struct issuance *issuance, const char *key_path,
 	buf_init(&request, PKI_CSR_SIZE_MAX);
 	enum err err = output_make_folder(&issuance->output, complaint);
 	if (err == ERR_OK && !issuance->key)
+		err = output_check_owner(&issuance->output, key_path, complaint);
+	if (err == ERR_OK && !issuance->key)
 		err = pki_key_load_or_create(key_path, &issuance->key, complaint);
 	if (err == ERR_OK && is_key_revoked(issuance))
 		err = complain(complaint, ERR_REFUSED,
@@ -208,6 +210,12 @@ static enum err copy_request(struct issuance *issuance, const char *text, const 
 {
 	if (!text)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (pki_csr_names_other(text, strlen(text), &issuance->identity))
+		return complain(
+			complaint, ERR_REFUSED,
+			"%s asks for another identity than this command names, and a PKI may "
+			"copy that; check its host, and have a new request made",
+			issuance->options->csr);
 
 	enum err err = output_make_folder(&issuance->output, complaint);
 	if (err == ERR_OK && file_write(path, text, strlen(text), 0644) != ERR_OK)
@@ -366,7 +374,13 @@ enum err issue_compose(struct issuance *issuance, const Craton__SlotInfo *slot,
                        struct complaint *complaint)
 {
 	enum err err = compose_files(issuance, slot, complaint);
-	return err == ERR_OK ? output_check(&issuance->output, complaint) : err;
+	if (err == ERR_OK)
+		err = output_check(&issuance->output, complaint);
+
+	/* A full disk must not leave access, or the record of a certificate that no host has. */
+	if (err == ERR_OK && issuance->members)
+		err = output_check_space(&issuance->output, complaint);
+	return err;
 }
 
 bool issue_is_name_revoked(const struct issuance *issuance)

@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "common/pki/pair_files.h"
 #include "common/base/secret.h"
+#include "common/base/text/shell_word.h"
 #include "tools/cli/tar.h"
 #include "common/wire/transport/identity.h"
 #include <assert.h>
@@ -19,6 +20,8 @@
 #define ARCHIVE_SIZE_MAX (4 << 20)
 #define PATH_SIZE_MAX (PATH_MAX - OUTPUT_NAME_SIZE - 16) /* leaves space for a file's name */
 #define SERVICE_USER "craton"
+
+static constexpr size_t DISK_BLOCK_SIZE = 4096;
 
 /* Options */
 
@@ -185,36 +188,79 @@ static enum err check_free(const struct issue_output *output, const char *path,
 		                path);
 	if (output->may_replace)
 		return ERR_OK;
-
-	struct path owner = { "" };
-	bool keeps_owner = geteuid() == 0 && !output->user &&
-	                   file_check_leftover(path, NULL) == ERR_OK;
-	if (keeps_owner && stat(path, &status) == 0 && status.st_uid != 0)
-		owner = path_format(". It belongs to the user %u, who would also get the new file",
-		                    status.st_uid);
 	return complain(complaint, ERR_CONFIG,
-	                "%s exists; add --force to replace it, or choose another --output%s", path,
-	                owner.text);
+	                "%s exists; add --force to replace it, or choose another --output", path);
 }
 
-/* The folder, or the nearest one above it that exists. */
-static enum err check_writable(const struct issue_output *output, struct complaint *complaint)
+static bool is_below_system_folder(const char *folder)
+{
+	char real[PATH_MAX];
+	size_t size = strlen(SYSTEM_FOLDER);
+	return realpath(folder, real) && strncmp(real, SYSTEM_FOLDER, size) == 0 &&
+	       (!real[size] || real[size] == '/');
+}
+
+/* Returns true if the key is meant for `owner`, by --user or as the key of a service. */
+static bool is_key_for(const struct issue_output *output, uid_t owner)
+{
+	const char *user = output->user;
+	if (!user && output->form == OUTPUT_FOLDER && is_below_system_folder(output->folder))
+		user = output->service_user;
+
+	uid_t uid;
+	return user && output_find_user(user, &uid) && uid == owner;
+}
+
+enum err output_check_owner(const struct issue_output *output, const char *path,
+                            struct complaint *complaint)
+{
+	struct stat old;
+	if (stat(path, &old) != 0 || !file_is_other_user(old.st_uid) ||
+	    is_key_for(output, old.st_uid))
+		return ERR_OK;
+
+	const struct passwd *entry = getpwuid(old.st_uid);
+	struct path owner = entry ? path_format("%s", entry->pw_name)
+	                          : path_format("%u", old.st_uid);
+	return complain(
+		complaint, ERR_CONFIG,
+		"%s is another user's file; if the key is for that user, add --user %s, and "
+		"otherwise remove the file or choose another --output",
+		path, shell_word_quote(owner.text).text);
+}
+
+/* Keeping the file's owner could give the key to a stranger, and dropping it could lock an
+ * application out. So only --user decides. */
+static enum err check_key_owner(const struct issue_output *output, const struct output_file *key,
+                                struct complaint *complaint)
+{
+	if (output->user)
+		return ERR_OK;
+	if (output->form == OUTPUT_ARCHIVE)
+		return output_check_owner(output, output->path, complaint);
+
+	struct path path = output_locate(output, key->name, "");
+	if (has_content(path.text, key->content))
+		return ERR_OK;
+	return output_check_owner(output, path.text, complaint);
+}
+
+/* Returns the output's folder, or the nearest one above it that exists. */
+static struct path find_existing_folder(const struct issue_output *output)
 {
 	char copy[PATH_MAX];
 	char *folder = memcpy(copy, output->folder, sizeof copy);
 	while (output->form == OUTPUT_FOLDER && path_is_absent(folder) && strcmp(folder, ".") != 0)
 		folder = dirname(folder);
-	if (access(folder, W_OK | X_OK) == 0)
-		return ERR_OK;
-	return complain(complaint, ERR_CONFIG, "%s: cannot be written: %s; choose another --output",
-	                output->path, strerror(errno));
+	return path_format("%s", folder);
 }
 
-enum err output_check(const struct issue_output *output, struct complaint *complaint)
+static enum err check_files_free(const struct issue_output *output, struct complaint *complaint)
 {
-	enum err err = check_writable(output, complaint);
 	if (output->form != OUTPUT_FOLDER)
-		return err == ERR_OK ? check_free(output, output->path, complaint) : err;
+		return check_free(output, output->path, complaint);
+
+	enum err err = ERR_OK;
 	bool is_resumed = was_interrupted(output);
 	for (size_t i = 0; err == ERR_OK && i < output->count; i++) {
 		const struct output_file *file = &output->files[i];
@@ -222,6 +268,48 @@ enum err output_check(const struct issue_output *output, struct complaint *compl
 		if (!(is_resumed && is_in_pair(file)) && !has_content(path.text, file->content))
 			err = check_free(output, path.text, complaint);
 	}
+	return err;
+}
+
+static const struct output_file *find_key(const struct issue_output *output)
+{
+	for (size_t i = 0; i < output->count; i++)
+		if (output->files[i].role == OUTPUT_ROLE_KEY)
+			return &output->files[i];
+	return nullptr;
+}
+
+enum err output_check(const struct issue_output *output, struct complaint *complaint)
+{
+	if (access(find_existing_folder(output).text, W_OK | X_OK) != 0)
+		return complain(complaint, ERR_CONFIG,
+		                "%s: cannot be written: %s; choose another --output", output->path,
+		                strerror(errno));
+
+	const struct output_file *key = find_key(output);
+	enum err err = check_files_free(output, complaint);
+	return err == ERR_OK && key ? check_key_owner(output, key, complaint) : err;
+}
+
+enum err output_check_space(const struct issue_output *output, struct complaint *complaint)
+{
+	/* Each file begins a block, and one more block is for the earlier certificate. */
+	size_t size = DISK_BLOCK_SIZE;
+	for (size_t i = 0; i < output->count; i++)
+		size += output->files[i].content.size + DISK_BLOCK_SIZE;
+
+	void *zeros = calloc(1, size);
+	if (!zeros)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	struct file_draft draft;
+	struct path path = path_join(find_existing_folder(output).text, "craton-space");
+	const struct file_options options = { .access = FILE_ACCESS(0600, FILE_RESET_ACCESS) };
+	bool fits = file_draft_write(path.text, (struct bytes){ zeros, size }, &options, &draft);
+	file_draft_close(&draft);
+
+	enum err err = fits ? ERR_OK : file_report(output->path, complaint);
+	free(zeros);
 	return err;
 }
 
@@ -237,16 +325,7 @@ enum err output_make_folder(const struct issue_output *output, struct complaint 
 	                                output->folder, file_strerror(errno));
 }
 
-static bool is_below_system_folder(const char *folder)
-{
-	char real[PATH_MAX];
-	size_t size = strlen(SYSTEM_FOLDER);
-	return realpath(folder, real) && strncmp(real, SYSTEM_FOLDER, size) == 0 &&
-	       (!real[size] || real[size] == '/');
-}
-
-/* Returns the user to whom the key must be given, or -1. A key that root replaces stays with the
- * user or the group that reads it, unless --user names another. */
+/* Returns the user to whom the key must be given, or -1 if that needs no change of the owner. */
 static uid_t choose_key_owner(const struct issue_output *output, const char *path)
 {
 	struct stat old;
@@ -263,27 +342,43 @@ static uid_t choose_key_owner(const struct issue_output *output, const char *pat
 	return uid;
 }
 
+/* Returns true if another user's file may pass its owner on. It is the same key, or --user has
+ * named that owner. The file may have appeared since output_check. */
+static bool may_keep_owner(const struct issue_output *output, const struct file_place *old)
+{
+	const struct output_file *key = find_key(output);
+	return is_key_for(output, old->status.st_uid) ||
+	       (key && has_content(old->path.text, key->content));
+}
+
 /* The library refuses a key that a group can write, and a user's key that a group can read. Such a
  * mode is not passed on, but root still keeps the owner. */
-static struct file_access choose_key_access(const char *path, uid_t owner)
+static struct file_access choose_key_access(const struct issue_output *output, const char *path,
+                                            uid_t owner)
 {
 	struct file_place old;
 	if (owner != (uid_t)-1 || !file_place_open(path, &old))
 		return (struct file_access){ 0600, owner, (gid_t)-1, FILE_RESET_ACCESS };
 
 	bool is_roots = old.status.st_uid == 0;
-	bool is_too_wide = old.exists && !file_place_is_planted(&old) &&
+	bool is_others = old.exists && file_is_other_user(old.status.st_uid);
+	bool is_too_wide = old.exists &&
 	                   (old.status.st_mode & (is_roots ? S_IWGRP | S_IXGRP : S_IRWXG));
 	file_place_close(&old);
 
-	if (!is_too_wide)
-		return FILE_ACCESS(0600, FILE_TRY_OWNER);
-	if (geteuid() != 0)
+	if (is_others && !may_keep_owner(output, &old))
 		return FILE_ACCESS(0600, FILE_RESET_ACCESS);
+	if (geteuid() != 0 && (is_others || is_too_wide))
+		return FILE_ACCESS(0600, FILE_RESET_ACCESS);
+	if (is_too_wide) {
+		mode_t mode = is_roots ? 0600 | (old.status.st_mode & S_IRGRP) : 0600;
+		return (struct file_access){ mode, old.status.st_uid, old.status.st_gid,
+			                     FILE_RESET_ACCESS };
+	}
 
-	mode_t mode = is_roots ? 0600 | (old.status.st_mode & S_IRGRP) : 0600;
-	return (struct file_access){ mode, old.status.st_uid, old.status.st_gid,
-		                     FILE_RESET_ACCESS };
+	if (is_others)
+		return (struct file_access){ 0600, old.status.st_uid, (gid_t)-1, FILE_SET_OWNER };
+	return FILE_ACCESS(0600, FILE_TRY_OWNER);
 }
 
 /* Writes the draft of the authorities or of the settings, unless the file needs no change. */
@@ -364,7 +459,7 @@ static enum err write_folder(const struct issue_output *output, const pki_certif
 		.chain = chain,
 		.key = key,
 		.certificate_access = FILE_ACCESS(0644, rule),
-		.key_access = choose_key_access(key_file.text, owner),
+		.key_access = choose_key_access(output, key_file.text, owner),
 	};
 
 	struct file_draft drafts[OUTPUT_FILES_MAX] = { 0 };

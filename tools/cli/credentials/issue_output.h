@@ -90,16 +90,25 @@ struct path output_locate(const struct issue_output *output, const char *name, c
 enum err output_make_folder(const struct issue_output *output, struct complaint *complaint);
 
 /*
- * Checks the destination without changing it. Returns ERR_CONFIG if the folder is not writable, or
- * if a file with other contents would be replaced while `may_replace` is false.
+ * Checks the destination without changing it. Returns ERR_CONFIG if the folder is not writable, if
+ * a file with other contents would be replaced while `may_replace` is false, or if a new key would
+ * replace another user's file while `user` is NULL.
  */
 enum err output_check(const struct issue_output *output, struct complaint *complaint);
+
+/* Returns ERR_CONFIG if the file `path` belongs to another user, for whom the key is not meant. */
+[[nodiscard]] enum err output_check_owner(const struct issue_output *output, const char *path,
+                                          struct complaint *complaint);
+
+/* Writes and removes a file of the output's size. Returns ERR_IO if the disk does not take it. */
+[[nodiscard]] enum err output_check_space(const struct issue_output *output,
+                                          struct complaint *complaint);
 
 /*
  * Writes the files. `chain` and `key` are those that were added as text; `key` may be NULL. A full
  * disk replaces no file except FILE.old, and signals are blocked until the end. A new key file gets
  * mode 0600, and other new files 0644. Replaced files keep their access, unless the key goes to
- * another user. Replaced settings are kept as FILE.old.
+ * another user. An archive never does. Replaced settings are kept as FILE.old.
  */
 enum err output_write(const struct issue_output *output, const pki_certificates *chain,
                       const EVP_PKEY *key, struct complaint *complaint);

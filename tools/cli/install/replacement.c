@@ -1,5 +1,7 @@
 /* craton client install for a client that is installed already: the same archive again, or with
  * --replace new certificates and a new key. */
+#include "common/base/text/shell_word.h"
+#include "common/base/write/place.h"
 #include "common/pki/authority_change.h"
 #include "tools/cli/certificate/renew_files.h"
 #include "tools/cli/install/install_private.h"
@@ -155,6 +157,21 @@ static enum err write_files(const struct client_install *job, const struct prese
 	return err;
 }
 
+/* With --force, the archive need not be that of the installed client, whose user would get its key.
+ */
+static enum err check_new_holder(const struct client_install *job, const char *mismatch)
+{
+	if (job->options->user || !file_is_other_user(job->user) ||
+	    strcmp(mismatch, MISMATCH_NEWER) == 0)
+		return ERR_OK;
+
+	struct path user = install_name_user(job->user);
+	return complain(job->complaint, ERR_REFUSED,
+	                "%s has %s, and its key belongs to user %s; if the archive is for that "
+	                "user, add --user %s",
+	                job->folder.text, mismatch, user.text, shell_word_quote(user.text).text);
+}
+
 static enum err replace_locked(struct client_install *job, struct present_client *present)
 {
 	struct complaint ignored;
@@ -171,6 +188,8 @@ static enum err replace_locked(struct client_install *job, struct present_client
 			job->folder.text, mismatch);
 
 	enum err err = install_adopt_user(job, present->key_file.text);
+	if (err == ERR_OK && mismatch && !job->is_repeated)
+		err = check_new_holder(job, mismatch);
 	if (err == ERR_OK && job->options->add_to)
 		err = install_prepare_listing(job);
 	if (err != ERR_OK || job->is_repeated)

@@ -5,7 +5,7 @@ import pathlib
 import stat
 import struct
 
-from cell import FOLDER, list_files
+from cell import FOLDER, Access, list_files
 from clusters import must, run
 from table import FOLLOWS, REFUSES
 
@@ -45,12 +45,18 @@ def own_folder_link(cell):
     cell.expect(is_written=True)
 
 
+def expect_after_other_owner(cell, is_written):
+    if is_written and cell.row.takes_over:
+        cell.outputs_before = [file._replace(access=Access(0, 0, 0o600, False)) for file in cell.outputs_before]
+    cell.expect(is_written)
+
+
 def others_link_to_their_file(cell):
     os.chown(cell.file, OTHER, OTHER)
     move_behind_link(cell.file, OTHER)
     os.chown("safe", OTHER, OTHER)
     cell.run()
-    cell.expect(is_written=cell.row.link == FOLLOWS and not cell.row.only_own)
+    expect_after_other_owner(cell, is_written=cell.row.link == FOLLOWS and not cell.row.only_own)
 
 
 def others_link_to_roots_file(cell):
@@ -76,7 +82,7 @@ def acl(cell):
 def other_owner(cell):
     os.chown(cell.file, OTHER, OTHER)
     cell.run()
-    cell.expect(is_written=not cell.row.only_own)
+    expect_after_other_owner(cell, is_written=not cell.row.only_own)
 
 
 def other_group_below_default_acl(cell):

@@ -14,6 +14,7 @@ class Row:
     is_public: bool = False       # all users may read a new file
     warning: str = ""             # a pattern; the command's main work is elsewhere, so it may succeed with this text if it cannot write the file
     only_own: bool = False        # the command refuses another user's file
+    takes_over: bool = False      # the file is a secret, so it does not stay another user's
     appends: bool = False         # the file is a log, which a full disk may leave new and empty
     owns: tuple = ()              # patterns of further names that the manual reserves for the command, and of its empty locks
     line: str = ""                # the whole line, if it does not begin with the command
@@ -27,25 +28,25 @@ MARKER = ("*.unfinished",)  # an empty file, by which the repeated command conti
 INSTALL = "$WORK/web.tar --no-server --user root"
 
 QUICK = [
-    Row("craton debug", "d/out.tar --force", "old_file", "out.tar", REFUSES),
+    Row("craton debug", "d/out.tar --force", "old_file", "out.tar", REFUSES, takes_over=True),
     Row("craton backup save", "d/keys", "empty", "keys", FOLLOWS),
-    Row("craton backup save", "d/keys --force", "old_file", "keys", FOLLOWS),
+    Row("craton backup save", "d/keys --force", "old_file", "keys", FOLLOWS, takes_over=True),
     Row("craton audit export", "--output d/trail", "empty_file", "trail", FOLLOWS),
     Row("craton audit export", "--head d/head >/dev/null", "old_head", "head", REFUSES, owns=("head.lock",)),
 
     Row("craton key create", "$NAME --escrow $WORK/recipient.pem --folder d", "empty", "*.escrow", FOLLOWS),
     Row("craton key rewrap", "master d/wrapped", "wrapped_file", "wrapped", FOLLOWS),
-    Row("craton key export", "leaving --version 1 --for $WORK/recipient.pem --output d/key --force", "old_file", "key", REFUSES),
+    Row("craton key export", "leaving --version 1 --for $WORK/recipient.pem --output d/key --force", "old_file", "key", REFUSES, takes_over=True),
 
-    Row("craton client add", "$NAME --slot files --output d/web.tar --force", "old_file", "web.tar", FOLLOWS),
-    Row("craton certificate issue", "client:app --output d --force", "issued_client", "client-app.key", FOLLOWS),
+    Row("craton client add", "$NAME --slot files --output d/web.tar --force", "old_file", "web.tar", FOLLOWS, only_own=True),
+    Row("craton certificate issue", "client:app --output d --force", "issued_client", "client-app.key", FOLLOWS, only_own=True),
     Row("craton client install", f"{INSTALL} --folder d/web", "empty", "web/client-web.key", REFUSES),
     Row("craton client install", "$WORK/web-2.tar --folder d --replace", "installed_client", "client-web.key", FOLLOWS_OWN),
-    Row("craton certificate renew", "a", "running_node_tls", "node.pem", FOLLOWS),
+    Row("craton certificate renew", "a", "running_node_tls", "node.pem", FOLLOWS, takes_over=True),
 
     Row("cratond pin", f"{NODE} --new-pin-file $WORK/new.pin", "stopped_node", "token.pin", REFUSES),
     Row("cratond offer", f"pkcs11:object=owned --slot files --yes {NODE}", "running_node_settings", "cratond.conf", FOLLOWS),
-    Row("cratond certificate install", "$SCRATCH/new.pem -c $SCRATCH/cratond.conf", "signed_request", "node.pem", FOLLOWS),
+    Row("cratond certificate install", "$SCRATCH/new.pem -c $SCRATCH/cratond.conf", "signed_request", "node.pem", FOLLOWS, takes_over=True),
 
     Row("craton-kmip init", KMIP, "empty", "server.key", FOLLOWS),
     Row("craton-kmip init", f"{KMIP} --listen 127.0.0.1:5697", "kmip_server", "kmip.conf", FOLLOWS),
@@ -86,7 +87,7 @@ SLOW = [
     Row("craton member replace", "", "lost_member", "admin.conf", FOLLOWS, **MEMBERS, line=f"join_node b $SCRATCH 2 replace {HOME} --yes"),
     Row("craton spare create", "d --dir . $SPARE", "changing_cluster", "cratond.conf", FOLLOWS, is_public=True, owns=MARKER),
     # The node starts on a full disk. The KMIP server's set-up then fails, names its log, and leaves a link that the next run uses.
-    Row("craton dev start", "--kmip --dir d", "dev_cluster", "env", FOLLOWS, owns=("kmip/init.log", "kmip/pin")),
+    Row("craton dev start", "--kmip --dir d", "dev_cluster", "env", FOLLOWS, takes_over=True, owns=("kmip/init.log", "kmip/pin")),
     Row("craton dev add", "--dir d", "running_dev_cluster", "craton.conf", FOLLOWS),
     Row("craton dev client", "app --dir d", "dev_cluster", "certificates/client-app.key", FOLLOWS),
 
@@ -125,5 +126,5 @@ WRITE_NOTHING = {
         member list, member admit, member promote, member set, audit, audit head, audit verify, backup verify,
         spare list, spare admit, spare add, spare passed, spare remove""",
     "cratond": "offers, reload, completion, domain create, domain adopt, domain enroll, domain admit, domain renew, domain show",
-    "craton-kmip": "serve, client list, list, create, revoke, destroy, assign, import",
+    "craton-kmip": "serve, check, client list, list, create, revoke, destroy, assign, import",
 }
