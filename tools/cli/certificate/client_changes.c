@@ -22,6 +22,8 @@ struct slot_choice {
 	const Craton__SlotInfo *configured;
 	/* RIGHTS_NONE: a listed client keeps its rights, and a new one gets all */
 	enum rights rights;
+	/* true for each slot in `granted` whose change was sent, and not refused */
+	bool may_be_changed[GRANTS_MAX];
 };
 
 /* `name` may have CLIENT_PREFIX. `text` gets "client:NAME". */
@@ -103,7 +105,11 @@ static bool prompt_slots(const Craton__SlotListReply *slots, const Craton__SlotI
 		return false;
 	for (size_t i = 0; i < slots->n_list; i++)
 		fprintf(stderr, "  %" PRIu32 "  %s\n", slots->list[i]->slot, slots->list[i]->label);
+
+	/* Among several slots, an empty answer must not grant that of another application. */
 	snprintf(id, sizeof id, "%" PRIu32, preset->slot);
+	if (slots->n_list > 1 && preset->n_allowed)
+		*id = '\0';
 	return issue_ask("Slot", id, answer, SLOTS_TEXT_SIZE);
 }
 
@@ -191,22 +197,57 @@ static void add_result(const struct admin *admin, enum err err, const struct com
 /* After a step that waits for approvals, the later steps that can need them are requested too: one
  * round of votes is then enough. The record comes last, because a certificate whose files are never
  * written must not look like the client's newest. */
-static enum err change_cluster(struct issuance *issuance, const struct slot_choice *choice,
+static enum err change_cluster(struct issuance *issuance, struct slot_choice *choice,
                                const char *identity, struct complaint *complaint)
 {
 	struct admin *admin = &issuance->admin;
 	struct complaint cause;
 	enum err result = ERR_OK;
-	for (size_t i = 0; i < choice->count && (result == ERR_OK || result == ERR_NOT_YET); i++)
-		add_result(admin,
-		           grant_slot(admin, choice->granted[i], identity, choice->rights, &cause),
-		           &cause, &result, complaint);
+	for (size_t i = 0; i < choice->count && (result == ERR_OK || result == ERR_NOT_YET); i++) {
+		enum err err = grant_slot(admin, choice->granted[i], identity, choice->rights,
+		                          &cause);
+		choice->may_be_changed[i] = err != ERR_REFUSED;
+		add_result(admin, err, &cause, &result, complaint);
+	}
 	if (issuance->is_kept)
 		return result;
 
 	if (result == ERR_OK || (result == ERR_NOT_YET && issue_is_name_revoked(issuance)))
 		add_result(admin, issue_record(issuance, &cause), &cause, &result, complaint);
 	return result;
+}
+
+/* Gives the client the rights that it has in `before`, the slot's state when the command began. */
+static enum err restore_rights(struct admin *admin, const Craton__SlotInfo *before,
+                               const char *identity, struct complaint *complaint)
+{
+	enum rights rights = slot_get_rights(before, identity);
+	if (rights == RIGHTS_NONE)
+		return slot_edit_access(admin, before, identity, true, complaint);
+
+	struct path entry = path_format("%s=%s", identity, rights_name(rights));
+	return slot_edit_access(admin, before, entry.text, false, complaint);
+}
+
+/* Takes back the access that a failed command has granted. Lowered rights stay low. A command that
+ * waits for approvals is not finished, and keeps what was approved. */
+static void undo_grants(struct admin *admin, const struct slot_choice *choice, const char *identity,
+                        enum err failure)
+{
+	for (size_t i = 0; failure != ERR_NOT_YET && i < choice->count; i++) {
+		const Craton__SlotInfo *slot = choice->granted[i];
+		enum rights before = slot_get_rights(slot, identity);
+		bool is_raise = before == RIGHTS_NONE || choice->rights > before;
+		if (!is_raise || !choice->may_be_changed[i])
+			continue;
+
+		struct complaint cause;
+		if (restore_rights(admin, slot, identity, &cause) != ERR_OK)
+			fprintf(stderr,
+			        "craton: %s may have gained access to slot %s, which could not be "
+			        "taken back (%s); repeat the command, or see `craton slot list`\n",
+			        identity, slot->label, cause.text);
+	}
 }
 
 static void print_slots(const struct slot_choice *choice, const Craton__SlotListReply *slots,
@@ -243,12 +284,14 @@ static void print_slots(const struct slot_choice *choice, const Craton__SlotList
 }
 
 /* The client has its certificate, so only its rights may be missing. */
-static enum err keep_client(struct issuance *issuance, const struct slot_choice *choice,
+static enum err keep_client(struct issuance *issuance, struct slot_choice *choice,
                             const char *identity, struct complaint *complaint)
 {
 	enum err err = change_cluster(issuance, choice, identity, complaint);
-	if (err != ERR_OK)
+	if (err != ERR_OK) {
+		undo_grants(&issuance->admin, choice, identity, err);
 		return err;
+	}
 
 	bool has_changed = false;
 	for (size_t i = 0; i < choice->count; i++) {
@@ -286,8 +329,11 @@ static enum err add_client(struct issuance *issuance, const Craton__SlotListRepl
 		err = change_cluster(issuance, &choice, identity, complaint);
 	if (err == ERR_OK)
 		err = issue_write(issuance, complaint);
-	if (err != ERR_OK)
+	if (err != ERR_OK) {
+		undo_grants(&issuance->admin, &choice, identity, err);
 		return err;
+	}
+
 	json_put_text(json_result(), "name", issuance->identity.name);
 	json_put_bool(json_result(), "changed", true);
 	issue_print_advice(issuance);
