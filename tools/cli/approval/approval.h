@@ -46,16 +46,6 @@ enum err approver_check_key(struct admin *admin, EVP_PKEY *key, size_t member_co
 enum err approver_check_timer(struct admin *admin, struct complaint *complaint);
 
 /*
- * Moves the vote of the approver with whose key the command is connected to the key of `successor`,
- * and prints which key has lost it.
- *
- * Call this after the new key is on disk and before the present key is replaced, so that an
- * interrupted command can be repeated.
- */
-enum err approver_hand_over(struct admin *admin, const pki_certificates *successor,
-                            struct complaint *complaint);
-
-/*
  * Keeps `craton certificate issue --force` from replacing an approver's key, or one whose act
  * waits. If the output folder holds such a key, it becomes issuance->key and is certified again.
  * Prints a warning if an approver gets a new key, which has no vote.

@@ -270,8 +270,10 @@ enum err approver_check_timer(struct admin *admin, struct complaint *complaint)
 
 /* ---- new keys */
 
-enum err approver_hand_over(struct admin *admin, const pki_certificates *successor,
-                            struct complaint *complaint)
+/* Moves the vote of the approver with whose key the command is connected to the key of `successor`.
+ */
+static enum err move_vote(struct admin *admin, const pki_certificates *successor,
+                          struct complaint *complaint)
 {
 	struct certificate_summary present, next;
 	if (!certificate_summarise_own(admin->tls, &present) ||
@@ -286,8 +288,8 @@ enum err approver_hand_over(struct admin *admin, const pki_certificates *success
 	fflush(stdout);
 	fprintf(stderr,
 	        "craton: the vote of %s has moved to the new key %.16s. The key %.16s has lost it, "
-	        "and so has every earlier copy of %s, in a backup or on another machine; replace "
-	        "those copies\n",
+	        "and so has every copy of %s. Save a backup of the cluster, and keep the old key "
+	        "as long as any earlier backup, whose restore gives it the vote again\n",
 	        present.identity, hex_format(next.forms.hashes[0], SHA256_SIZE).text,
 	        hex_format(present.forms.hashes[0], SHA256_SIZE).text, admin->config.key_file);
 	return ERR_OK;
@@ -328,7 +330,7 @@ ADMIN_COMMAND(approver_renew_run)(struct admin *admin, const struct options *opt
 	if (err == ERR_OK)
 		err = check_successor(admin, options, chain, complaint);
 	if (err == ERR_OK)
-		err = approver_hand_over(admin, chain, complaint);
+		err = move_vote(admin, chain, complaint);
 	if (err == ERR_OK)
 		records_put_json(json_result(), sk_X509_value(chain, 0));
 	if (err == ERR_OK)
@@ -357,7 +359,7 @@ static void warn_of_new_key(const Craton__Approvals *approvals, const struct ide
 		if (strcmp(approvals->approvers[i]->certificate->identity, text) == 0)
 			fprintf(stderr,
 			        "craton: warning: %s is an approver, but this new key has no vote; "
-			        "sign the approver's own request with --csr FILE\n",
+			        "the approver moves it with `craton approver renew`\n",
 			        text);
 }
 
@@ -382,11 +384,11 @@ void approver_keep_key(struct issuance *issuance, enum err cluster_err)
 		standing.is_approver = err != ERR_REFUSED && is_own_key(issuance, key);
 
 	if (standing.is_approver || standing.act_at_stake) {
-		fprintf(stderr,
-		        "craton: the key %s stays, because %s; `craton certificate renew` replaces "
-		        "it\n",
-		        path.text,
-		        standing.is_approver ? "it may be an approver's" : "its act waits");
+		fprintf(stderr, "craton: the key %s stays, because %s\n", path.text,
+		        standing.is_approver
+		                ? "it may be an approver's; `craton approver renew` moves a vote"
+		                : "its act waits; `craton certificate renew` replaces it "
+		                  "afterwards");
 		issuance->key = key;
 		key = NULL;
 	} else if (err == ERR_OK) {

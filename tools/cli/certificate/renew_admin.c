@@ -47,8 +47,8 @@ static enum err prepare_next_key(struct admin_job *task, struct complaint *compl
 }
 
 /* Saves the request with --output, and else has it signed. The key stays, and task->key is NULL, if
- * a waiting act depends on it. A timer also leaves an approver's key as it is: the vote would move
- * to a key that no copy of the folder has. */
+ * a waiting act depends on it. So does an approver's key, because a restore would give the vote
+ * back to a key that no longer exists. */
 static enum err make_request(struct admin_job *task, struct complaint *complaint)
 {
 	struct buf request;
@@ -56,9 +56,13 @@ static enum err make_request(struct admin_job *task, struct complaint *complaint
 	if (task->standing.act_at_stake)
 		fprintf(stderr, "craton: admin:%s keeps its key, because act %u depends on it\n",
 		        task->identity->name, task->standing.act_at_stake);
+	else if (task->standing.is_approver && !task->job->options->due)
+		fprintf(stderr,
+		        "craton: admin:%s keeps its key, because it is an approver's; `craton "
+		        "approver renew` moves the vote to a new key\n",
+		        task->identity->name);
 
-	bool keeps_key = task->standing.act_at_stake ||
-	                 (task->job->options->due && task->standing.is_approver);
+	bool keeps_key = task->standing.act_at_stake || task->standing.is_approver;
 	enum err err = keeps_key ? ERR_OK : prepare_next_key(task, complaint);
 	EVP_PKEY *key = keeps_key ? task->job->view.own.key : task->key;
 	if (err == ERR_OK)
@@ -87,6 +91,12 @@ static enum err read_chain(struct admin_job *task, struct complaint *complaint)
 		                "act %u depends on its present key; repeat the command when that "
 		                "act is done",
 		                task->standing.act_at_stake);
+	if (task->standing.is_approver)
+		return complain(
+			complaint, ERR_CONFIG,
+			"admin:%s is an approver, and its certificate is not for its present "
+			"key; have a new request signed",
+			task->identity->name);
 
 	if (pki_key_load(task->next_file, NULL, &task->key, NULL) == ERR_OK &&
 	    pki_chain_has_key(task->chain, task->key))
@@ -103,8 +113,6 @@ static enum err install_chain(struct admin_job *task, struct complaint *complain
 	                                      task->config->certificate_file, complaint);
 	if (err == ERR_OK)
 		err = records_add(task->job->view.admin, task->chain, complaint);
-	if (err == ERR_OK && task->key && task->standing.is_approver)
-		err = approver_hand_over(task->job->view.admin, task->chain, complaint);
 	if (err == ERR_OK)
 		err = renew_replace_files(task->config->certificate_file, task->chain,
 		                          task->config->key_file, task->key, complaint);
