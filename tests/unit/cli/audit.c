@@ -249,6 +249,17 @@ static void key_selects_both_halves_of_its_pair_or_the_type_of_its_uri(void)
 	check_listed("--json --key tls --since 2026-03-02T09:14:59", "u1u2");
 }
 
+static void mistyped_action_fails_and_an_unused_one_does_not(void)
+{
+	check_command("--action key.rotate", 0, "");
+	check_command("--action slot", 0, "");
+	check_command("--action unwrap", 0, "");
+	check_command("--action key.rotat", 1, "");
+	check_command("--action slot.", 1, "");
+	check_command("--action rotate --json", 1, "");
+	check_command("--action objects --follow", 1, "");
+}
+
 static void audit_is_a_command_and_a_group(void)
 {
 	check_command("--help", 0, "--key KEY ");
@@ -674,6 +685,7 @@ TESTS_WITH("cli: audit", set_up, tear_down,
            SAY(member_that_has_failed_is_not_asked_for_pages),
            SAY(key_selects_both_halves_of_its_pair_or_the_type_of_its_uri),
            SAY(audit_is_a_command_and_a_group),
+           SAY(mistyped_action_fails_and_an_unused_one_does_not),
            SAY(export_adopts_the_lines_of_a_run_that_was_killed),
            SAY(export_keeps_its_head_when_the_disk_is_full),
            SAY(export_saves_no_head_when_the_pipe_is_closed),

@@ -1,5 +1,6 @@
 /* craton audit. */
 #include "common/audit/claim.h"
+#include "tools/cli/audit/actions.h"
 #include "tools/cli/audit/line.h"
 #include "tools/cli/audit/selection.h"
 #include "tools/cli/audit/reader.h"
@@ -150,6 +151,20 @@ static void note_overtaken(struct audit_reader *reader)
 	}
 }
 
+/* A misspelt action must not pass for one that never happened. The trail is searched first, because
+ * the nodes of another release may record actions that this program does not know. */
+static enum err check_action(const struct audit_listing *listing, struct complaint *complaint)
+{
+	const char *action = listing->selection.options->action;
+	if (!action || listing->has_records || audit_action_is_known(action))
+		return ERR_OK;
+
+	return complain(complaint, ERR_CONFIG,
+	                "--action %.80s: there is no such action; give one from audit.md, such as "
+	                "key.rotate, or its first word",
+	                action);
+}
+
 static enum err list_pass(struct audit_reader *reader, void *data, struct complaint *complaint)
 {
 	struct audit_listing *listing = data;
@@ -162,7 +177,7 @@ static enum err list_pass(struct audit_reader *reader, void *data, struct compla
 	if (err == ERR_OK)
 		err = show_pass(listing, reader, complaint);
 	note_overtaken(reader);
-	return err;
+	return err == ERR_OK ? check_action(listing, complaint) : err;
 }
 
 COMMAND(audit_run)(const struct options *options, struct complaint *complaint)
