@@ -172,6 +172,22 @@ static void visit_siblings(struct revocation_search *search, const char *of,
 
 /* ---- the commands */
 
+/* The cluster accepts only recorded certificates under a revoked name. Recording them unasked would
+ * also admit the revoked ones. */
+static void show_revoked_administrators(const Craton__CertificateListReply *known)
+{
+	for (size_t i = 0; i < known->n_entries; i++) {
+		const Craton__CertificateInfo *entry = known->entries[i];
+		if (!entry->revoked_ms || entry->key.len ||
+		    strncmp(entry->identity, "admin:", strlen("admin:")) != 0)
+			continue;
+
+		printf("The name %s was revoked. A certificate that it has got after that entry is "
+		       "refused until root on this node runs `craton certificate record FILE`.\n",
+		       entry->identity);
+	}
+}
+
 static void show_unknown(const Craton__CertificateListReply *known)
 {
 	size_t kept = 0;
@@ -182,6 +198,7 @@ static void show_unknown(const Craton__CertificateListReply *known)
 	       "and `craton client remove` since then: the lost nodes logged them as \"revoke "
 	       "certificate\". Revoked keys and identities that stay revoked: %zu.\n",
 	       kept);
+	show_revoked_administrators(known);
 }
 
 /* Renewed files are lost with the state folder, and the configured ones may have been revoked
