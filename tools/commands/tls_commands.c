@@ -25,10 +25,7 @@ int tls_reload_run(const struct options *options)
 	if (err == ERR_OK)
 		err = reload_request(options->config, (pid_t)pid, &complaint);
 	json_put_bool(json_result(), "confirmed", err == ERR_OK);
-	if (err != ERR_TIMEOUT)
-		return exit_report(err, &complaint);
-	fprintf(stderr, "cratond: warning: %s\n", complaint.text);
-	return EX_OK;
+	return exit_report(err, &complaint);
 }
 
 /* An earlier next key may have been stolen together with a revoked one, so this request always has
