@@ -64,6 +64,11 @@ static enum err require_client(const struct options *options, const struct kmip_
 
 	bool is_known = kmip_groups_contain(&groups, options->group);
 	free(groups.names);
+	if (is_known && !settings->has_groups && groups.count > 1)
+		return complain(complaint, ERR_REFUSED,
+		                "this server shows all objects to all its clients, whatever their "
+		                "group; write `groups = yes` into %s first, or add --force",
+		                options->conf);
 	if (is_known)
 		return ERR_OK;
 
@@ -82,31 +87,27 @@ enum err command_session_check_group(const struct options *options,
 		return complain(complaint, ERR_USAGE,
 		                "--group: a group's name has 1 to 64 bytes of printable text");
 
-	enum err err = options->force ? ERR_OK : require_client(options, settings, complaint);
-	if (err == ERR_OK && !settings->has_groups)
-		fprintf(stderr,
-		        "warning: this server shows all objects to all clients until %s has "
-		        "`groups = yes`\n",
-		        options->conf);
-	return err;
+	return options->force ? ERR_OK : require_client(options, settings, complaint);
 }
 
-/* The absence of --group is never an error. */
-static void choose_only_group(const struct kmip_settings *settings, struct service_client *out)
+/* An object without a group would be open to all groups. */
+static enum err choose_only_group(const struct kmip_settings *settings, struct service_client *out,
+                                  struct complaint *complaint)
 {
-	struct kmip_groups groups = { NULL, 0 };
-	struct complaint why = { "" };
-	if (client_file_read_groups(settings->clients_file, &groups, &why) == ERR_OK)
-		complaint_set(&why, "this server has %zu groups", groups.count);
+	struct kmip_groups groups;
+	enum err err = client_file_read_groups(settings->clients_file, &groups, complaint);
+	if (err != ERR_OK)
+		return err;
 
 	if (groups.count == 1)
 		memcpy(out->group, groups.names[0], sizeof out->group);
 	else
-		fprintf(stderr,
-		        "warning: %s; without --group, a new object has no group, and every client "
-		        "can use and destroy it until `craton-kmip assign` gives it one\n",
-		        why.text);
+		err = complain(complaint, ERR_USAGE,
+		               "this server has %zu groups; name the owner of new objects with "
+		               "--group. `craton-kmip client list` shows them",
+		               groups.count);
 	free(groups.names);
+	return err;
 }
 
 enum err command_session_choose_group(const struct options *options,
@@ -119,7 +120,5 @@ enum err command_session_choose_group(const struct options *options,
 		return command_session_check_group(options, settings, complaint);
 	}
 
-	if (settings->has_groups)
-		choose_only_group(settings, out);
-	return ERR_OK;
+	return settings->has_groups ? choose_only_group(settings, out, complaint) : ERR_OK;
 }

@@ -25,13 +25,14 @@ void command_session_close(struct command_session *command);
 struct service_session *command_session_renew(struct command_session *command);
 
 /* Checks the value of --group. Returns ERR_USAGE for an invalid name. Returns ERR_REFUSED if no
- * client of this server is in that group, unless --force is given. */
+ * client of this server is in that group, or if the server would show the group's objects to the
+ * clients of another, unless --force is given. */
 enum err command_session_check_group(const struct options *options,
                                      const struct kmip_settings *settings,
                                      struct complaint *complaint);
 
 /* Chooses the group of new objects: that of --group, or else the only group of a server with
- * groups. If the server has several, the group stays empty and a warning is printed. */
+ * groups. Returns ERR_USAGE if that server has none or several. */
 enum err command_session_choose_group(const struct options *options,
                                       const struct kmip_settings *settings,
                                       struct service_client *out, struct complaint *complaint);

@@ -55,6 +55,9 @@ struct kmip_settings {
 	/* The setting [server] groups: a client sees only the objects of its own group. */
 	bool has_groups;
 
+	/* True if the file has that setting. Release 0.4.0 did not write it. */
+	bool has_chosen_groups;
+
 	/* The setting [server] cipher_suites, as an enum kmip_suites. */
 	int cipher_suites;
 

@@ -3,6 +3,7 @@
 #include "common/base/command/advised_command.h"
 #include "common/base/path.h"
 #include "common/base/text/json_result.h"
+#include "tools/kmip/group_checks.h"
 #include "tools/kmip/kmip_private.h"
 #include "tools/kmip/object_commands.h"
 #include "tools/kmip/setup/expiry.h"
@@ -38,6 +39,10 @@ static int run_serve(const struct options *options)
 	enum err err = kmip_settings_load(options->conf, &server.settings, &failure);
 	if (err != ERR_OK)
 		return (int)err;
+
+	if (!server.settings.has_chosen_groups)
+		log_warn("kmip", "groups are not chosen reason=\"each client sees all objects; see "
+		                 "`craton-kmip check`\"");
 
 	err = kmip_settings_open_library(&server.settings, &library, &failure);
 	expiry = kmip_expiry_start_watch(options->conf, &server.settings);
@@ -81,6 +86,11 @@ static int run_assign(const struct options *options)
 static int run_init(const struct options *options)
 {
 	return (int)kmip_run_init(options, &server.settings, &failure);
+}
+
+static int run_check(const struct options *options)
+{
+	return (int)group_checks_run(options, &server.settings, &failure);
 }
 
 static int run_renew(const struct options *options)
@@ -144,7 +154,8 @@ static const struct option option_rows[] = {
 	{ "compromised", NULL, offsetof(struct options, compromised),
 	  .summary = "mark the object as compromised" },
 	{ "force", NULL, offsetof(struct options, force),
-	  .summary = "accept a group that has no client on this server" },
+	  .summary =
+	          "accept a group that has no client here, or that this server does not enforce" },
 	{ "yes", NULL, offsetof(struct options, yes), .summary = "do not ask for confirmation" },
 	{ "certificate", "FILE", offsetof(struct options, certificate),
 	  .summary = "the client's certificate, in PEM or DER" },
@@ -179,7 +190,7 @@ static const struct option option_rows[] = {
 	{ "dry-run", NULL, offsetof(struct options, import.dry_run),
 	  .summary = "fetch and examine the objects, but store nothing" },
 	{ "skip-destroyed", NULL, offsetof(struct options, import.skip_destroyed),
-	  .summary = "leave out the objects that were destroyed here" },
+	  .summary = "leave out the objects that were destroyed here, and do not ask" },
 	{ "json", NULL, offsetof(struct options, json), .summary = "print the result as JSON" },
 	{ .name = NULL },
 };
@@ -187,21 +198,27 @@ static const struct option option_rows[] = {
 static const struct command command_rows[] = {
 	{ "", NULL, "conf no-json", "the same as serve", .run = run_serve },
 	{ "serve", NULL, "conf no-json", "serve KMIP until SIGTERM", .run = run_serve },
-	{ "init", NULL, "conf user client group listen name keys cipher-suites key-type",
+	{ "init", NULL, "conf user client group force listen name keys cipher-suites key-type",
 	  "write the settings and TLS files; print the database's settings",
 	  "It uses the craton.conf beside the settings, or else that of any application. It asks "
 	  "for the slot's PIN unless $CRATON_PIN is set.\n"
 	  "It can be repeated, and overwrites no key.",
 	  .run = run_init },
+	{ "check", NULL, "conf", "check that no key is open to several groups",
+	  "It fails if the settings lack [server] groups, if several groups share objects without "
+	  "a "
+	  "group, or if the slot does not answer.",
+	  .run = run_check },
 	{ "renew", NULL, "conf name key-type", "replace the server's key and certificate for KMIP",
 	  "The new certificate is self-signed, and keeps the names of the old one.\n"
 	  "The server presents it after a restart.",
 	  .run = run_renew },
-	{ "client add", "NAME", "conf group certificate user key-type renew",
+	{ "client add", "NAME", "conf group force certificate user key-type renew",
 	  "accept a client, or a further certificate of one",
 	  "It makes a key and a certificate, unless --certificate gives the client's own.\n"
-	  "A new client's group is its name. A known client keeps its group, "
-	  "also after a removal, unless --group moves it.",
+	  "A new client's group is its name, and only --group joins another client's group. A "
+	  "listed client keeps its group, unless --group moves it.\n"
+	  "A new group is refused while it would see existing keys.",
 	  .run = run_client_add },
 	{ "client list", NULL, "conf", "list the clients, their groups and their certificates",
 	  .run = run_client_list },
@@ -211,8 +228,8 @@ static const struct command command_rows[] = {
 	  "It needs a majority of the cluster, and reads no key.", .run = run_list },
 	{ "create", "NAME", "conf group force",
 	  "create an active AES-256 key, and print its Unique Identifier",
-	  "Without --group, the key belongs to the server's only group. If there are several, all "
-	  "clients see it.",
+	  "The key belongs to the server's only group. If there are several, --group must name "
+	  "one.",
 	  .run = run_create },
 	{ "revoke", "ID|NAME", "conf compromised by-id yes",
 	  "deactivate an object, or mark it as compromised",
@@ -234,16 +251,21 @@ static const struct command command_rows[] = {
 	  "it copies all objects that this client can fetch there.\n"
 	  "It changes nothing there, overwrites nothing here, and can be repeated. It exits with 0 "
 	  "only if the slot has every object that was not skipped.\n"
-	  "It names each object that was destroyed here, and on a terminal asks before it brings "
-	  "such objects back.",
+	  "It leaves out the objects that were destroyed here, unless you answer yes or give "
+	  "--yes.",
 	  .run = run_import },
 	{ "address", NULL, "conf no-json", "print the address for the socket unit", .hidden = true,
 	  .run = run_address },
 	{ .name = NULL },
 };
 
+#define FORCE_OF_CLIENT "add a new group although it may see existing keys"
+
 static const struct option_text option_texts[] = {
 	{ "init", "group", "GROUP", "the client's group; a replica needs that of its database" },
+	{ "init", "force", NULL, FORCE_OF_CLIENT },
+	{ "client add", "force", NULL, FORCE_OF_CLIENT },
+	{ "import", "yes", NULL, "bring back the objects that were destroyed here" },
 	{ "renew", "key-type", "ec|rsa", "the type of the new key; default that of the old one" },
 	{ "import", "certificate", "FILE", "the certificate of a client of the other server" },
 	{ "import", "fingerprint", "HEX", "the SHA-256 of the other server's certificate" },
@@ -253,7 +275,7 @@ static const struct option_text option_texts[] = {
 };
 
 static const struct command_section sections[] = {
-	{ "Set up and run the server", "init serve client renew", NULL },
+	{ "Set up and run the server", "init serve check client renew", NULL },
 	{ "Manage its objects", "list create revoke destroy assign import", NULL },
 	{ NULL, NULL, NULL },
 };

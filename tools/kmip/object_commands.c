@@ -53,6 +53,14 @@ static struct kmip_groups read_groups(const struct kmip_settings *settings)
 	return groups;
 }
 
+static bool has_client(const struct kmip_settings *settings, const char *group)
+{
+	struct kmip_groups groups = read_groups(settings);
+	bool is_known = kmip_groups_contain(&groups, group);
+	free(groups.names);
+	return is_known;
+}
+
 static enum err ask_operator(const struct options *options, const char *question,
                              struct complaint *complaint)
 {
@@ -123,16 +131,6 @@ static enum err select_operand(struct object_job *job, struct complaint *complai
 
 /* ---- objects without a group */
 
-static bool separates_groups(const struct kmip_settings *settings)
-{
-	if (!settings->has_groups)
-		return false;
-
-	struct kmip_groups groups = read_groups(settings);
-	free(groups.names);
-	return groups.count > 1;
-}
-
 static void warn_of_ungrouped(const struct object_job *job)
 {
 	size_t count = 0;
@@ -148,29 +146,6 @@ static void warn_of_ungrouped(const struct object_job *job)
 	        count, count == 1 ? "" : "s", command_session_name_program(job->options).text);
 }
 
-void object_commands_warn_of_ungrouped(const struct options *options,
-                                       const struct kmip_settings *settings)
-{
-	if (!separates_groups(settings))
-		return;
-
-	struct object_job job = { .options = options, .settings = settings };
-	struct complaint unused;
-	enum err err = command_session_open(settings, &job.command, &unused);
-	job.command.deadline = deadline_in(0);
-	if (err == ERR_OK)
-		err = service_list_objects(job.command.session, NULL, &job.objects, &unused);
-
-	if (err == ERR_OK)
-		warn_of_ungrouped(&job);
-	else
-		fprintf(stderr,
-		        "warning: the slot could not be checked for objects without a group, which "
-		        "every client can use; `%s list` shows them\n",
-		        command_session_name_program(options).text);
-	finish_job(&job);
-}
-
 /* ---- list */
 
 static enum err list_objects(struct object_job *job, struct complaint *complaint)
@@ -180,10 +155,7 @@ static enum err list_objects(struct object_job *job, struct complaint *complaint
 	if (err != ERR_OK)
 		return err;
 
-	struct kmip_groups groups = read_groups(job->settings);
-	bool is_unknown = group && !job->selected && !kmip_groups_contain(&groups, group);
-	free(groups.names);
-	if (is_unknown)
+	if (group && !job->selected && !has_client(job->settings, group))
 		return complain(
 			complaint, ERR_NOT_FOUND,
 			"the group %s has no object, and no client of this server; leave out "
@@ -196,6 +168,8 @@ static enum err list_objects(struct object_job *job, struct complaint *complaint
 	if (!job->options->json)
 		object_table_print(stdout, job->objects.list, job->selected);
 
+	struct kmip_groups groups = read_groups(job->settings);
+	free(groups.names);
 	if (job->settings->has_groups && groups.count > 1)
 		warn_of_ungrouped(job);
 	return ERR_OK;
@@ -314,7 +288,7 @@ static enum err confirm_destruction(const struct object_job *job, struct complai
 	if (object->state == KMIP_PRE_ACTIVE)
 		printf("It may be in use: pg_tde and Barbican leave their keys pre-active.\n");
 	printf("Data that it protects becomes unreadable.\n"
-	       "`craton key undelete` can undo this only if the cluster has keep-destroyed on.\n");
+	       "`craton key undelete` can undo this only within the cluster's grace period.\n");
 
 	return ask_operator(job->options, "Destroy this object? (yes/no)", complaint);
 }
@@ -423,8 +397,12 @@ static enum err assign_objects(struct object_job *job, struct complaint *complai
 	if (err != ERR_OK)
 		return err;
 
-	if (options->from_group && !job->selected)
-		fprintf(stderr, "warning: the group %s has no objects\n", options->from_group);
+	if (options->from_group && !job->selected &&
+	    !has_client(job->settings, options->from_group))
+		return complain(complaint, ERR_NOT_FOUND,
+		                "the group %s has no object, and no client of this server; "
+		                "`craton-kmip list` shows the groups of the objects",
+		                shell_word_quote(options->from_group).text);
 
 	err = confirm_assignment(job, complaint);
 	return err == ERR_OK ? assign_selected(job, complaint) : err;

@@ -8,9 +8,3 @@ typedef enum err object_command(const struct options *options, struct kmip_setti
 
 object_command object_commands_list, object_commands_create, object_commands_revoke,
 	object_commands_destroy, object_commands_assign;
-
-/* Prints a warning if the server separates several groups, and the slot has objects without a
- * group. It tries the cluster once, and reports a failure as a warning too. The PKCS#11 library
- * must not be initialised. */
-void object_commands_warn_of_ungrouped(const struct options *options,
-                                       const struct kmip_settings *settings);

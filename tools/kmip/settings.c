@@ -74,6 +74,8 @@ enum err kmip_settings_load(const char *file, struct kmip_settings *out,
 	for (size_t i = 0; i < warnings.count; i++)
 		log_warn("kmip", "client settings need attention reason=\"%s\"",
 		         warnings.list[i].text);
+
+	out->has_chosen_groups = config_find(file, "server", "groups", nullptr, 0) != 0;
 	if (err == ERR_OK &&
 	    kmip_settings_parse_listen(out->listen_text, &out->listen, complaint) != ERR_OK)
 		return complain(complaint, ERR_CONFIG, "%s:%d: [server] listen = %s", file,

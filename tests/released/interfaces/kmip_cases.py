@@ -74,7 +74,7 @@ def run_clients(w):
 
 
 def run_objects(w):
-    w.names["unique_id"] = w.prepare("craton-kmip create shared -c vault/kmip.conf").strip()
+    w.names["unique_id"] = w.prepare("craton-kmip create shared --group post -c vault/kmip.conf").strip()
     w.succeed(f"craton-kmip create kept --group later --force {VAULT}")
     w.succeed(f"craton-kmip list --ungrouped {VAULT}")
     w.succeed(f"craton-kmip assign --ungrouped --group post --yes {VAULT}")

@@ -114,9 +114,33 @@ def check_kept_groups(server, uid):
     for group, keys in (("db", [uid]), ("other", [])):
         command(server, "client", "add", "web", "--group", group)
         command(server, "client", "remove", "web")
-        must(f'former group "{group}"' in command(server, "client", "add", "web"), "no warning of the former group")
+        command(server, "client", "add", "web", status=1)
+        command(server, "client", "add", "web", "--group", group)
         must_equal(find_keys(server, load_client(server, "clients/web")), keys, "the keys after a removal and an addition")
     passed("only --group changes a client's group")
+
+
+def check_further_groups(server):
+    """The key is made while the server has no groups."""
+    command(server, "client", "add", "reader", "--group", "shared")
+    command(server, "client", "add", "shared", status=1)
+
+    edit_settings(server, "groups = yes\n", "")
+    command(server, "create", "hidden", "--group", "db", status=1)
+    command(server, "create", "early")
+    for words in (["check"], ["client", "add", "later"], ["init", "--client", "later"]):
+        command(server, *words, status=1)
+
+    edit_settings(server, r"\[server\]\n", "[server]\ngroups = yes\n")
+    for words in (["check"], ["client", "add", "later"], ["assign", "--from-group", "bd", "--group", "db", "--yes"]):
+        command(server, *words, status=1)
+    must(not os.path.exists(server.path("clients/later.key")), "a refused client has got a key")
+
+    command(server, "assign", "--ungrouped", "--group", "shared", "--yes")
+    command(server, "client", "add", "later")
+    must_equal(command(server, "check", "--json"), {"groups": True, "ungrouped": 0}, "the result of check")
+    must_equal(find_keys(server, load_client(server, "clients/later")), [], "the keys of a further group")
+    passed("a further group is refused until it would see no existing key")
 
 
 def check_removals(server, uid):
@@ -185,6 +209,7 @@ def admin(world):
         uid = kmip.make(create(aes_attributes()))
     check_additions(server, uid)
     check_kept_groups(server, uid)
+    check_further_groups(server)
     check_removals(server, uid)
     check_suites(server)
     check_closed(server)

@@ -71,7 +71,11 @@ def check_states(operator, db, of_db, of_web):
 
 
 def check_assignment(world, operator, db, web):
-    operator.run("create", "line\n\x1b[2J", expected="has no group")
+    operator.fail("create", "open", expected="--group")
+    settings = read(operator.server.path("kmip.conf"))
+    write(operator.server.path("kmip.conf"), settings.replace("groups = yes", "groups = no"))
+    operator.run("create", "line\n\x1b[2J")
+    write(operator.server.path("kmip.conf"), settings)
     shared, = operator.column("unique_id", "--ungrouped")
     must_equal(db.get(shared), web.get(shared), "a key without a group")
     print(operator.run("list", expected="line\\x0a\\x1b[2J\nwarning: every client"))
@@ -109,8 +113,6 @@ def check_unchosen_groups(operator):
     """A script appends a replica's certificate to the file."""
     server = operator.server
     paste_certificate(server, "pasted", "pasted")
-    operator.run("client", "add", "reader", "--group", "shared")
-    operator.run("client", "add", "shared", expected="exists already")
 
     server.stop()
     server.start()

@@ -113,7 +113,7 @@ def check_names(source, importer, kmip):
     importer.command("revoke", "current", "--yes")
     for uid in ("revoked", "current"):
         importer.command("destroy", uid, "--yes")
-    importer.run("current", "revoked", status=1, says='finds the object "current" instead')
+    importer.run("--yes", "current", "revoked", status=1, says='finds the object "current" instead')
     must_equal([kmip.get(uid) for uid in kmip.locate(named("rotated"))], [VALUE[::-1]], "the key with the repeated name")
     passed("a name that no longer finds its object fails the command")
 
@@ -125,15 +125,18 @@ def check_destroyed(source, importer, kmip):
     importer.run()
     kmip.call(ttlv.act("Destroy", "gone"))
 
-    must_equal(importer.outcomes("--skip-destroyed"), {"gone": "skipped", "kept": "present"}, "the outcomes")
+    for words in ([], ["--skip-destroyed"]):
+        must_equal(importer.outcomes(*words), {"gone": "skipped", "kept": "present"}, "the outcomes")
     ttlv.must_refuse([ttlv.ITEM_NOT_FOUND], kmip.get, "gone")
-    must_equal(importer.outcomes(says="still at the source: gone"), {"gone": "created", "kept": "present"}, "the outcomes")
+    must_equal(importer.outcomes("--yes", says="still at the source: gone"), {"gone": "created", "kept": "present"}, "the outcomes")
     must_equal([each["was_destroyed"] for each in importer.report["objects"]], [True, False], "the marks")
-    passed("an object that was destroyed here is named, and can be left out")
+    passed("an object that was destroyed here is named, and comes back only with --yes")
 
 
 def check_short_list(source, importer):
     source.objects.clear()
+    importer.run(status=1)
+    importer.run("--count", "0")
     for number in range(4):
         source.add(f"key-{number}", encode_key(VALUE))
 
@@ -212,7 +215,7 @@ def check_states(source, importer):
         source.add("1", encode_key(VALUE), state=state)
         importer.run(status=1, says=advice)
         importer.command(*command)
-        importer.run()
+        importer.run("--yes")
 
     source.add("1", encode_key(VALUE), state=ttlv.PRE_ACTIVE)
     importer.run()

@@ -144,28 +144,6 @@ static enum err confirm_closedness(struct kmip_import *import, const struct kmip
 	return ERR_OK;
 }
 
-static enum err choose_group(struct kmip_import *import, const struct kmip_settings *settings)
-{
-	if (settings->has_groups && !import->options->group) {
-		struct kmip_groups groups = { NULL, 0 };
-		enum err err = client_file_read_groups(settings->clients_file, &groups,
-		                                       import->complaint);
-		free(groups.names);
-		if (err != ERR_OK)
-			return err;
-
-		if (groups.count != 1)
-			return complain(import->complaint, ERR_USAGE,
-			                "this server has %zu groups; name the one that gets the "
-			                "objects with --group. `%s client list` shows them",
-			                groups.count,
-			                command_session_name_program(import->options).text);
-	}
-
-	return command_session_choose_group(import->options, settings, &import->client,
-	                                    import->complaint);
-}
-
 /* ---- the list */
 
 static enum err list_objects(struct kmip_import *import)
@@ -198,11 +176,6 @@ static enum err open_source(struct kmip_import *import)
 	size_t count = json_object_size(import->inventory.ids);
 	if (import->options->import.count)
 		import->inventory.is_complete = count == import->expected_count;
-	if (!count)
-		fprintf(stderr,
-		        "warning: %s lists no object for this client; most servers show a client "
-		        "only its own objects\n",
-		        import->address);
 
 	return ERR_OK;
 }
@@ -320,6 +293,13 @@ static enum err judge_import(const struct kmip_import *import)
 		                "the number with --count, or their identifiers as arguments",
 		                import->address, count);
 
+	if (!count && !import->options->import.count)
+		return complain(
+			import->complaint, ERR_NOT_FOUND,
+			"%s lists no object for this client; most servers show a client only "
+			"its own, so check --certificate, or confirm it with --count 0",
+			import->address);
+
 	size_t troubled = 0;
 	for (size_t i = COPY_INCOMPLETE; i < COPY_OUTCOME_COUNT; i++)
 		troubled += import->counts[i];
@@ -419,7 +399,8 @@ static enum err run_import(struct kmip_import *import, struct kmip_settings *set
 	if (err == ERR_OK)
 		err = confirm_closedness(import, settings);
 	if (err == ERR_OK)
-		err = choose_group(import, settings);
+		err = command_session_choose_group(import->options, settings, &import->client,
+		                                   import->complaint);
 	if (err == ERR_OK)
 		err = kmip_source_prepare(&import->source, import->complaint);
 	if (err != ERR_OK)

@@ -153,7 +153,8 @@ static void describe_states(struct kmip_copy *copy, const struct import_job *job
 	if (job->given_state == KMIP_COMPROMISED)
 		advice = "revoke the copy too, with `craton-kmip revoke --compromised`";
 	else if (job->stored_state == KMIP_PRE_ACTIVE)
-		advice = "remove the copy with `craton-kmip destroy`, and repeat the import";
+		advice = "remove the copy with `craton-kmip destroy`, and repeat the import with "
+		         "--yes";
 	else if (job->given_state > job->stored_state)
 		advice = "revoke the copy too, with `craton-kmip revoke`";
 

@@ -41,10 +41,11 @@ static enum err examine_object(struct kmip_copier *copier, const char *id,
 /* Returns true if the operator wants the objects to stay out. */
 static bool ask_operator(const struct options *options)
 {
-	if (options->yes || options->import.dry_run || !isatty(STDIN_FILENO)) {
-		fprintf(stderr, "These objects %s back; --skip-destroyed leaves them out.\n",
-		        options->import.dry_run ? "would come" : "are coming");
+	if (options->yes)
 		return false;
+	if (options->import.dry_run || !isatty(STDIN_FILENO)) {
+		fprintf(stderr, "These objects are left out; --yes brings them back.\n");
+		return true;
 	}
 
 	struct complaint ignored;

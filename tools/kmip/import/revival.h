@@ -15,6 +15,7 @@ struct kmip_revivals {
 };
 
 /* Fills `out` from the identifiers of an inventory. It names each such object on stderr, and asks
- * on a terminal. Returns an error if the slot's destroyed objects cannot be listed. */
+ * on a terminal. Without one they are skipped, unless --yes is given. Returns an error if the
+ * slot's destroyed objects cannot be listed. */
 enum err kmip_revivals_find(struct kmip_copier *copier, const struct options *options, json_t *ids,
                             struct kmip_revivals *out, struct complaint *complaint);

@@ -1,7 +1,7 @@
 /* craton-kmip client add, and the same step of `init`. */
 #include "common/base/file.h"
 #include "common/base/text/shell_word.h"
-#include "tools/kmip/object_commands.h"
+#include "tools/kmip/group_checks.h"
 #include "tools/kmip/setup/advice.h"
 #include "tools/kmip/setup/expiry.h"
 #include "tools/kmip/setup/setup_private.h"
@@ -83,11 +83,10 @@ static void warn_of_changes(const struct kmip_setup *setup, const struct service
 }
 
 /* Returns another client of the group, preferably one that is not removed, or NULL. */
-static const struct client_entry *find_fellow(const struct kmip_setup *setup)
+static const struct client_entry *find_fellow(const struct kmip_setup *setup,
+                                              const struct service_client *client)
 {
-	const struct service_client *client = &setup->entry->client;
 	const struct client_entry *fellow = NULL;
-
 	for (size_t i = 0; i < setup->clients.count; i++) {
 		const struct client_entry *entry = &setup->clients.entries[i];
 		if (strcmp(entry->client.group, client->group) == 0 &&
@@ -98,48 +97,92 @@ static const struct client_entry *find_fellow(const struct kmip_setup *setup)
 	return fellow;
 }
 
-static void report_chosen_group(const struct kmip_setup *setup)
+static void report_group(const struct kmip_setup *setup)
 {
 	const struct service_client *client = &setup->entry->client;
-	const struct client_entry *fellow = find_fellow(setup);
-	if (setup->options->group && setup->settings->has_groups && fellow)
+	const struct client_entry *fellow = find_fellow(setup, client);
+	if (!setup->settings->has_groups)
+		return;
+
+	if (fellow)
 		fprintf(stderr,
 		        "craton-kmip: \"%s\" joins the existing group \"%s\", and sees the keys of "
 		        "\"%s\"\n",
 		        client->name, client->group, fellow->client.name);
-}
-
-/* Warns where a newly listed name may get an unexpected group. */
-static void warn_of_default_group(const struct kmip_setup *setup)
-{
-	const struct service_client *client = &setup->entry->client;
-	if (setup->options->group || !setup->settings->has_groups)
-		return;
-
-	if (find_removed(setup) || strcmp(client->name, client->group) != 0)
-		fprintf(stderr,
-		        "craton-kmip: warning: \"%s\" is back in its former group \"%s\", "
-		        "and sees that group's keys; --group chooses another\n",
-		        client->name, client->group);
-	else if (find_fellow(setup))
-		fprintf(stderr,
-		        "craton-kmip: warning: a group with the name \"%s\" exists already, so the "
-		        "new client joins it, and sees the keys of \"%s\". If it must not, repeat "
-		        "this command with another --group\n",
-		        client->group, find_fellow(setup)->client.name);
-	else if (setup->options->client && setup->clients.count > 1)
+	else if (setup->options->client && !setup->options->group && setup->clients.count > 1)
 		fprintf(stderr,
 		        "craton-kmip: warning: \"%s\" does not see the keys of other groups. "
 		        "For a replica, repeat this command with its database's --group\n",
 		        client->name);
 }
 
+/* ---- the keys that a new client would see */
+
+/* Only --group puts a new client into another client's group. */
+static enum err check_default_group(const struct kmip_setup *setup,
+                                    const struct service_client *client)
+{
+	if (setup->options->group || !setup->settings->has_groups)
+		return ERR_OK;
+
+	struct shell_word group = shell_word_quote(client->group);
+	if (strcmp(client->name, client->group) != 0)
+		return complain(
+			setup->complaint, ERR_REFUSED,
+			"a removed client \"%s\" was in the group \"%s\"; add --group %s if "
+			"this one needs that group's keys, or name another group",
+			client->name, client->group, group.text);
+
+	const struct client_entry *fellow = find_fellow(setup, client);
+	if (!fellow || find_removed(setup))
+		return ERR_OK;
+	return complain(
+		setup->complaint, ERR_REFUSED,
+		"the group \"%s\" exists already, and has the keys of \"%s\"; add --group %s "
+		"if the new client needs them, or name another group",
+		client->group, fellow->client.name, group.text);
+}
+
+/* Removed clients count, because their objects stay in the slot. */
+static bool is_further_group(const struct client_file *file, const char *group)
+{
+	for (size_t i = 0; i < file->count; i++)
+		if (strcmp(file->entries[i].client.group, group) == 0)
+			return false;
+	return file->count > 0;
+}
+
+/* Runs before any file of the client is written. */
+static enum err check_new_client(const struct kmip_setup *setup, const char *name)
+{
+	if (client_file_find_name(&setup->clients, name))
+		return ERR_OK;
+
+	struct service_client client = choose_identity(setup, name, nullptr);
+	enum err err = check_default_group(setup, &client);
+	if (err != ERR_OK || setup->options->force ||
+	    !is_further_group(&setup->clients, client.group))
+		return err;
+
+	err = group_checks_admit_group(setup->options, setup->settings, setup->complaint);
+	if (err != ERR_OK)
+		complaint_set(setup->complaint, "%s. --force adds the client all the same",
+		              setup->complaint->text);
+	return err;
+}
+
+/* ---- listing a certificate */
+
+static const struct client_entry *find_listed(const struct kmip_setup *setup,
+                                              const X509 *certificate)
+{
+	const struct client_entry *entry = client_file_find(&setup->clients, certificate);
+	return entry && entry->certificate ? entry : nullptr;
+}
+
 static enum err list_certificate(struct kmip_setup *setup, X509 *certificate, const char *name)
 {
-	const struct client_entry *listed = client_file_find(&setup->clients, certificate);
-	if (listed && !listed->certificate)
-		listed = NULL;
-
+	const struct client_entry *listed = find_listed(setup, certificate);
 	struct service_client client = choose_identity(setup, name, listed);
 	struct service_client former = listed ? listed->client : client;
 	if (!setup->options->group && strcmp(former.group, client.group) != 0)
@@ -164,10 +207,8 @@ static enum err list_certificate(struct kmip_setup *setup, X509 *certificate, co
 	if (err != ERR_OK)
 		return err;
 
-	if (is_unknown)
-		warn_of_default_group(setup);
 	if (is_unknown || has_moved)
-		report_chosen_group(setup);
+		report_group(setup);
 	warn_of_changes(setup, &former);
 	return ERR_OK;
 }
@@ -212,6 +253,8 @@ static enum err add_given_certificate(struct kmip_setup *setup)
 
 	if (err == ERR_OK)
 		err = pki_key_check(X509_get0_pubkey(leaf), path, setup->complaint);
+	if (err == ERR_OK && !find_listed(setup, leaf))
+		err = check_new_client(setup, setup->name);
 	if (err == ERR_OK)
 		err = list_certificate(setup, leaf, setup->name);
 	pki_certificates_free(chain);
@@ -272,6 +315,10 @@ static enum err write_combined_file(const struct kmip_setup *setup, const pki_ce
 /* A new certificate is listed before it replaces the files, which a running database may read. */
 static enum err generate_files(struct kmip_setup *setup, const char *listed_name, bool replaces)
 {
+	enum err err = check_new_client(setup, listed_name);
+	if (err != ERR_OK)
+		return err;
+
 	setup->key = name_client_file(setup, "key");
 	setup->certificate = name_client_file(setup, "pem");
 	setup->combined = name_client_file(setup, "combined.pem");
@@ -290,8 +337,7 @@ static enum err generate_files(struct kmip_setup *setup, const char *listed_name
 		.access = setup->client_access,
 		.renewal = kmip_advise_client(setup->file.text, "add", setup->name, "--renew"),
 	};
-	enum err err = replaces ? kmip_tls_pair_prepare(setup, &pair)
-	                        : kmip_tls_pair_complete(setup, &pair);
+	err = replaces ? kmip_tls_pair_prepare(setup, &pair) : kmip_tls_pair_complete(setup, &pair);
 	if (err == ERR_OK)
 		err = list_certificate(setup, sk_X509_value(pair.chain, 0), listed_name);
 	if (err == ERR_OK && replaces)
@@ -403,8 +449,5 @@ enum err kmip_run_client_add(const struct options *options, struct kmip_settings
 		NULL,
 	};
 	struct kmip_setup setup = { options, settings, complaint, .name = options->operand };
-	enum err err = kmip_setup_run(&setup, steps);
-	if (err == ERR_OK)
-		object_commands_warn_of_ungrouped(options, settings);
-	return err;
+	return kmip_setup_run(&setup, steps);
 }

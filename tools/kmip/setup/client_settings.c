@@ -137,25 +137,18 @@ static void print_connection(const struct kmip_setup *setup, const struct addres
 static void print_group(const struct kmip_setup *setup)
 {
 	const struct service_client *client = &setup->entry->client;
-	bool has_other_group = false, shares_group = false;
+	bool shares_group = false;
 	for (size_t i = 0; i < setup->clients.count; i++) {
 		const struct client_entry *other = &setup->clients.entries[i];
-		if (!other->certificate || strcmp(other->client.name, client->name) == 0)
-			continue;
-		if (strcmp(other->client.group, client->group) == 0)
-			shares_group = true;
-		else
-			has_other_group = true;
+		shares_group |= other->certificate &&
+		                strcmp(other->client.name, client->name) != 0 &&
+		                strcmp(other->client.group, client->group) == 0;
 	}
 
 	printf("The client \"%s\" is in the group \"%s\"%s.\n", client->name, client->group,
 	       shares_group ? ", and shares its objects with the other members" : "");
-	if (!setup->settings->has_groups && (has_other_group || setup->options->group))
-		fprintf(stderr,
-		        "craton-kmip: warning: groups are off, so each client can use and destroy "
-		        "all objects. To separate them, first put each replica into its "
-		        "database's group, then set [server] groups = yes in %s, and restart\n",
-		        setup->file.text);
+	if (!setup->settings->has_groups)
+		printf("[server] groups is off, so each client sees all objects.\n");
 }
 
 void kmip_setup_print_client(const struct kmip_setup *setup)

@@ -3,7 +3,6 @@
 #include "common/base/text/shell_word.h"
 #include "common/wire/client_config.h"
 #include "common/wire/client_config_search.h"
-#include "tools/kmip/object_commands.h"
 #include "tools/kmip/setup/expiry.h"
 #include "tools/kmip/setup/setup_private.h"
 #include <stdio.h>
@@ -79,6 +78,20 @@ static enum err write_settings(struct kmip_setup *setup)
 	return err;
 }
 
+/* A server without a clients' file is new, also if its settings were written by hand. */
+static enum err switch_groups_on(struct kmip_setup *setup)
+{
+	struct kmip_settings *settings = setup->settings;
+	if (settings->has_chosen_groups || !path_is_absent(settings->clients_file))
+		return ERR_OK;
+
+	settings->has_groups = settings->has_chosen_groups = true;
+	enum err err = file_check_links(setup->file.text, setup->complaint);
+	if (err != ERR_OK)
+		return err;
+	return config_set(setup->file.text, "server", "groups", "yes", "clients", setup->complaint);
+}
+
 static enum err print_result(struct kmip_setup *setup)
 {
 	kmip_setup_print_client(setup);
@@ -97,6 +110,7 @@ enum err kmip_run_init(const struct options *options, struct kmip_settings *sett
 		kmip_setup_lock_folder,
 		write_settings,
 		kmip_setup_load_settings,
+		switch_groups_on,
 		kmip_setup_check_slot,
 		kmip_setup_make_server_files,
 		kmip_setup_open_clients,
@@ -107,8 +121,6 @@ enum err kmip_run_init(const struct options *options, struct kmip_settings *sett
 	struct kmip_setup setup = { options, settings, complaint,
 		                    .name = options->client ? options->client : "db" };
 	enum err err = kmip_setup_run(&setup, steps);
-	if (err == ERR_OK)
-		object_commands_warn_of_ungrouped(options, settings);
 
 	/* An expired certificate can be the cause of a failure. */
 	if (settings->listen.port)

@@ -13,7 +13,8 @@ enum err kmip_run_init(const struct options *options, struct kmip_settings *sett
 enum err kmip_run_renew(const struct options *options, struct kmip_settings *settings,
                         struct complaint *complaint);
 
-/* These perform `craton-kmip client add`, `list` and `remove`. They work without the cluster. */
+/* These perform `craton-kmip client add`, `list` and `remove`. They work without the cluster,
+ * except that a further group needs a look at the slot (tools/kmip/group_checks.h). */
 enum err kmip_run_client_add(const struct options *options, struct kmip_settings *settings,
                              struct complaint *complaint);
 enum err kmip_run_client_list(const struct options *options, struct kmip_settings *settings,
