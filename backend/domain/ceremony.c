@@ -5,6 +5,8 @@
 #include "backend/domain/domain_pair.h"
 #include "backend/domain/domain_search.h"
 #include "backend/domain/template.h"
+#include "common/base/array.h"
+#include "common/base/pin/so_pin_record.h"
 #include <stdlib.h>
 
 enum err ceremony_begin(const struct token_config *config, const struct secret *so_pin,
@@ -22,7 +24,9 @@ enum err ceremony_begin(const struct token_config *config, const struct secret *
 		                  .preferred_domain = config->preferred_domain,
 		                  .user = CK_UNAVAILABLE_INFORMATION,
 		                  .so_pin = so_pin,
-		                  .pin = config->pin };
+		                  .pin = config->pin,
+		                  .state_folder = config->state_folder,
+		                  .settings_file = config->settings_file };
 
 	enum err err = module_open(&own, &out->module, complaint);
 	if (err == ERR_OK)
@@ -49,8 +53,34 @@ static enum err become(struct ceremony *ceremony, CK_USER_TYPE user, const struc
 	return err;
 }
 
+static enum err become_so_with_record(struct ceremony *ceremony, struct complaint *complaint)
+{
+	const CK_TOKEN_INFO *token = &ceremony->module.info;
+	const struct bytes names[] = { { token->label, sizeof token->label },
+		                       { token->serialNumber, sizeof token->serialNumber } };
+	struct path record = so_pin_record_locate(ceremony->state_folder, ceremony->settings_file,
+	                                          names, COUNT(names));
+	enum err err = so_pin_record_check(record.text, ceremony->so_pin, complaint);
+	if (err != ERR_OK) {
+		ceremony->is_pin_refused = true;
+		return err;
+	}
+
+	err = become(ceremony, CKU_SO, ceremony->so_pin, complaint);
+	if (err == ERR_OK)
+		so_pin_record_update(record.text, ceremony->so_pin, PIN_OUTCOME_ACCEPTED);
+	else if (err == ERR_TOKEN)
+		so_pin_record_update(record.text, ceremony->so_pin, PIN_OUTCOME_UNJUDGED);
+	else if (err == ERR_CONFIG && !module_find_pin_obstacle(token, CKU_SO))
+		so_pin_record_update(record.text, ceremony->so_pin, PIN_OUTCOME_REFUSED);
+	return err;
+}
+
 enum err ceremony_be_so(struct ceremony *ceremony, struct complaint *complaint)
 {
+	bool has_record = ceremony->state_folder || ceremony->settings_file;
+	if (has_record && ceremony->so_pin && ceremony->user != CKU_SO)
+		return become_so_with_record(ceremony, complaint);
 	return become(ceremony, CKU_SO, ceremony->so_pin, complaint);
 }
 

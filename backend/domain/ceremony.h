@@ -37,6 +37,9 @@ struct ceremony {
 	/* The SO PIN, which may be NULL, and the user PIN. Both belong to the caller of
 	 * ceremony_begin. */
 	const struct secret *so_pin, *pin;
+
+	/* The values of token_config.state_folder and settings_file. */
+	const char *state_folder, *settings_file;
 };
 
 /* Opens the token and a session, without logging in. The ceremony's protection level is trusted, or
@@ -46,7 +49,7 @@ enum err ceremony_begin(const struct token_config *config, const struct secret *
                         struct ceremony *out, struct complaint *complaint);
 
 /* Logs in as the SO, after logging the user out if necessary. The session's public objects survive
- * the change. The errors are those of module_login. */
+ * the change. The errors are those of module_login and so_pin_record_check. */
 enum err ceremony_be_so(struct ceremony *ceremony, struct complaint *complaint);
 
 /* Logs in as the user, after logging the SO out if necessary. The session's public objects survive

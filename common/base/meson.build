@@ -4,7 +4,7 @@ base_lib = static_library('base',
   'config/config.c', 'config/config_edit.c', 'config/config_line.c', 'config/config_pipe.c', 'config/config_section.c', 'config/config_trim.c', 'config/config_value.c',
   'log/log.c', 'log/log_history.c', 'log/log_text.c', 'log/reminder.c', 'log/report.c',
   'state/disk_budget.c', 'state/state_access.c', 'state/state_folder.c', 'state/state_next.c', 'state/state_record.c', 'state/unconverted.c',
-  'pin/pin_guard.c', 'pin/pin_input.c', 'pin/pin_record.c',
+  'pin/pin_guard.c', 'pin/pin_input.c', 'pin/pin_record.c', 'pin/so_pin_record.c',
   'child.c', 'host_mark.c', 'path.c', 'terminal/advice.c', 'terminal/advice_host.c',
   'write/access.c', 'write/draft.c', 'write/overwrite.c', 'write/place.c',
   include_directories: top, dependencies: [crypto, threads], pic: true)

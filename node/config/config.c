@@ -659,6 +659,8 @@ struct token_config node_config_token(const struct node_config *config, const st
 		.pin = pin,
 		.sessions_max = (size_t)config->sessions,
 		.may_grow = config->may_grow_sessions,
+		.state_folder = config->state_folder,
+		.settings_file = config->file,
 	};
 }
 

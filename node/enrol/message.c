@@ -1,6 +1,7 @@
 /* Writes and reads the two PEM texts of an enrolment, the request and the answer, with their
  * signatures (node/enrol/message.h). */
 #include "node/enrol/enrol_private.h"
+#include "common/base/revealing.h"
 #include "node/enrol/enrolment.pb-c.h"
 #include "common/messages/bytes.h"
 #include <openssl/err.h>
@@ -94,6 +95,16 @@ bool enrol_request_set_key(struct enrol_request *request, const struct bytes *tr
 	return true;
 }
 
+const char *enrol_request_name_level(const struct enrol_request *request)
+{
+	return request->reveals_keys ? REVEALING_NAME : domain_level_name(request->level);
+}
+
+bool enrol_request_needs_consent(const struct enrol_request *request, enum domain_level own)
+{
+	return request->reveals_keys || request->level < own;
+}
+
 void enrol_format_fingerprint(const struct enrol_request *request,
                               char text[ENROL_FINGERPRINT_TEXT_SIZE])
 {
@@ -121,8 +132,8 @@ enum err enrol_request_write(struct tls *tls, const struct enrol_request *reques
 
 	message.transport_key =
 		make_field((struct bytes){ request->transport_key, request->transport_key_size });
-	message.level = wire_text(
-		request->level == DOMAIN_TRUSTED ? "" : domain_level_name(request->level));
+	if (enrol_request_needs_consent(request, DOMAIN_TRUSTED))
+		message.level = wire_text(enrol_request_name_level(request));
 	message.takes_pair = true;
 	if (!tls) {
 		message.name = wire_text(request->name);
@@ -183,7 +194,9 @@ enum err enrol_request_read(struct tls *tls, const struct bytes *text, struct en
 	const struct bytes key = bytes_of_field(message->transport_key);
 	*out = (struct enrol_request){ .is_spare = message->is_spare,
 		                       .takes_pair = message->takes_pair,
-		                       .level = DOMAIN_TRUSTED };
+		                       .level = DOMAIN_TRUSTED,
+		                       .reveals_keys = strcmp(message->level, REVEALING_NAME) ==
+		                                       0 };
 	copy_printable(message->name, out->name, sizeof out->name);
 	copy_printable(message->token_label, out->label, sizeof out->label);
 	copy_printable(message->token_serial, out->serial, sizeof out->serial);
@@ -192,7 +205,8 @@ enum err enrol_request_read(struct tls *tls, const struct bytes *text, struct en
 		err = complain(complaint, ERR_MALFORMED,
 		               "the request's transport key is longer than %d bytes",
 		               ENROL_TRANSPORT_KEY_SIZE_MAX);
-	else if (*message->level && !domain_level_parse(message->level, &out->level))
+	else if (*message->level && !out->reveals_keys &&
+	         !domain_level_parse(message->level, &out->level))
 		err = complain(complaint, ERR_MALFORMED,
 		               "the request is for a protection level that this version does not "
 		               "know: upgrade this node first");

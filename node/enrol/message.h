@@ -58,6 +58,9 @@ struct enrol_request {
 	 * has them. The levels are user, adopted and trusted, from the weakest to the strongest. */
 	enum domain_level level;
 
+	/* True if that level is trusted, but the token reveals closed keys. */
+	bool reveals_keys;
+
 	/* The requesting token's temporary RSA public key, as a SubjectPublicKeyInfo. The cluster's
 	 * shared wrapping keys are sent to that token wrapped under this key. */
 	uint8_t transport_key[ENROL_TRANSPORT_KEY_SIZE_MAX];
@@ -77,6 +80,14 @@ struct enrol_request {
  * the request and computes its fingerprint. Returns false if the key is longer than
  * ENROL_TRANSPORT_KEY_SIZE_MAX. */
 bool enrol_request_set_key(struct enrol_request *request, const struct bytes *transport_key);
+
+/* Returns the name of the request's protection level, or REVEALING_NAME
+ * (common/base/revealing.h). Signatures, join codes and approvals cover this name. */
+const char *enrol_request_name_level(const struct enrol_request *request);
+
+/* Returns true if a token at the level `own` answers the request only with the operator's
+ * consent. */
+bool enrol_request_needs_consent(const struct enrol_request *request, enum domain_level own);
 
 /* Writes the request's fingerprint (the SHA-256 hash of the public key in it) as 64 hex digits in
  * groups of eight, for operators to compare. */

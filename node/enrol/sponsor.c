@@ -9,7 +9,6 @@
 #include "node/health/health.h"
 #include "node/node_secrets.h"
 #include "node/pin/pin_watch.h"
-#include "node/resident/offers.h"
 #include <string.h>
 #include <sys/prctl.h>
 #include <sysexits.h>
@@ -19,10 +18,13 @@
 enum err sponsor_confirm_level(const struct enrol_request *request, enum domain_level own,
                                const char *accepted, struct complaint *complaint)
 {
+	if (!enrol_request_needs_consent(request, own))
+		return ERR_OK;
+
 	const struct lower_level lower = { *request->name ? request->name : "the other token",
-		                           domain_level_name(request->level),
+		                           enrol_request_name_level(request),
 		                           domain_level_name(own) };
-	return request->level >= own ? ERR_OK : accept_level_confirm(accepted, &lower, complaint);
+	return accept_level_confirm(accepted, &lower, complaint);
 }
 
 enum err sponsor_refuse_revoked(const char *name, Craton__Revocation revocation,
@@ -68,28 +70,29 @@ enum err sponsor_answer(const struct token_config *token, const struct secret *s
 struct sponsor_wrap_message {
 	enum err err;
 	struct complaint complaint;
-
-	/* True if the token may have counted the given PIN as wrong. It is set only if the node
-	 * limits wrong SO PINs and has asked for this flag (node/config/so_pin_guard.h). */
-	bool may_be_wrong_pin;
 };
 
 /* Logs in with the administrator's PIN as a separate step, so that the failure of another step is
- * not taken for a wrong PIN. A token may report a wrong PIN with any code, so every failed login
- * sets `may_be_wrong_pin`. The exception is ERR_BUSY, which means that the token has refused the
- * login because of another session. */
+ * not taken for a wrong PIN (node/config/so_pin_guard.h). A token may report a wrong PIN with any
+ * code, so every failed login leaves the guard set. The exception is ERR_BUSY, which means that the
+ * token has refused the login because of another session. */
 static enum err try_given_pin(const struct token_config *token, const struct secret *so_pin,
-                              struct sponsor_wrap_message *result)
+                              const char *state_folder, struct complaint *complaint)
 {
-	struct complaint *complaint = &result->complaint;
 	struct ceremony ceremony;
 	if (ceremony_begin(token, so_pin, &ceremony, complaint) != ERR_OK)
 		return ERR_BUSY;
 
-	enum err err = ceremony_be_maker(&ceremony, complaint);
-	result->may_be_wrong_pin = err != ERR_OK && err != ERR_BUSY;
+	enum err err = so_pin_guard_set(state_folder, complaint);
+	if (err == ERR_OK) {
+		err = ceremony_be_maker(&ceremony, complaint);
+		bool may_be_wrong = err != ERR_OK && err != ERR_BUSY;
+		if (may_be_wrong || so_pin_guard_allow(state_folder, complaint) != ERR_OK)
+			err = ERR_REFUSED;
+	}
+
 	ceremony_end(&ceremony);
-	return result->may_be_wrong_pin ? ERR_CONFIG : err;
+	return err;
 }
 
 /* Wraps the domain keys, or only verifies the PINs if `request` is NULL. Returns ERR_BUSY for an
@@ -119,7 +122,7 @@ static enum err serve_job(struct cursor job, struct buf *wrapped,
 
 	enum err err = cursor_u8(&job) == CRYPTO_POLICY_HOST ? digest_follow_host(complaint)
 	                                                     : ERR_OK;
-	bool is_guarded = cursor_u8(&job);
+	const char *state_folder = worker_read_text(&job);
 	struct secret *pin = worker_read_token(&job, &token);
 	const uint8_t *so_pin_data = cursor_block(&job, &so_pin_size);
 	struct secret *so_pin = so_pin_size ? secret_create(so_pin_data, so_pin_size) : NULL;
@@ -129,8 +132,8 @@ static enum err serve_job(struct cursor job, struct buf *wrapped,
 
 	if (err == ERR_OK && (job.failed || (so_pin_size && !so_pin)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK && is_guarded)
-		err = try_given_pin(&token, so_pin, result);
+	if (err == ERR_OK)
+		err = try_given_pin(&token, so_pin, state_folder, complaint);
 	if (err == ERR_OK)
 		err = use_token(&token, so_pin, has_request ? &request : NULL, wrapped, complaint);
 
@@ -178,9 +181,6 @@ struct wrap_job {
 	 * keys of older and newer domains too. */
 	const uint8_t *domain;
 
-	/* True if the node must learn whether the PIN was wrong (node/config/so_pin_guard.h). */
-	bool is_guarded;
-
 	bool has_result;
 	struct sponsor_wrap_message result;
 	struct buf wrapped;
@@ -193,7 +193,7 @@ static void write_job(void *context, struct buf *out)
 	token.preferred_domain = job->domain;
 
 	buf_add_u8(out, (uint8_t)job->config->crypto_policy);
-	buf_add_u8(out, job->is_guarded);
+	worker_write_text(job->config->state_folder, out);
 	worker_write_token(&token, out);
 	buf_add_block(out, job->so_pin.data, job->so_pin.size);
 	if (job->request)
@@ -256,27 +256,17 @@ static enum err run_job(struct node *node, struct wrap_job *job, deadline_ms dea
 	return err;
 }
 
-/* Runs the job. Some tokens erase themselves after a few wrong SO PINs, which would destroy
- * resident keys. So a node that offers such keys uses a guard, which blocks further PINs after a
- * wrong one. A block stays in force after the offers are removed, because the token still has the
- * keys. A worker that has crashed or hung counts as having tried a wrong PIN. */
 static enum err run_guarded_job(struct node *node, struct wrap_job *job, deadline_ms deadline,
                                 struct complaint *complaint)
 {
-	job->is_guarded = offers_exist(node) || so_pin_guard_is_set(node->config->state_folder);
-	if (!job->is_guarded)
-		return run_job(node, job, deadline, complaint);
-
 	enum err err = so_pin_guard_begin(node, complaint);
 	if (err != ERR_OK)
 		return err;
 
 	err = run_job(node, job, deadline, complaint);
-	bool may_be_wrong = !job->has_result || job->result.may_be_wrong_pin;
-	so_pin_guard_end(node, may_be_wrong, complaint);
 
 	/* ERR_REFUSED keeps the `craton` command from trying the same PIN on another member. */
-	return may_be_wrong ? ERR_REFUSED : err;
+	return so_pin_guard_end(node, complaint) ? ERR_REFUSED : err;
 }
 
 /* Chooses the user PIN for the worker. At the protection level `trusted`, the administrator has

@@ -52,7 +52,7 @@ struct sponsor_terms {
 /* Answers another token's `request` for the cluster's shared wrapping keys, as sponsor_answer does,
  * but for a running node and in a worker process. If `request` is NULL, it only verifies the PIN. A
  * wrong PIN is tried only once. If the token allows only one process at a time, the node lends it
- * to the worker, and calls go to other nodes for that time. A node that offers resident keys
+ * to the worker, and calls go to other nodes for that time. The node
  * tries no further PIN after a wrong one (node/config/so_pin_guard.h).
  *
  * Returns ERR_CONFIG or ERR_REFUSED if the PIN or the request was refused, and ERR_BUSY if the

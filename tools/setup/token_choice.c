@@ -1,5 +1,6 @@
 /* The choice of the node's module and token, and the token's PINs. */
 #include "common/base/array.h"
+#include "common/base/pin/so_pin_record.h"
 #include "common/base/text/format.h"
 #include "common/base/pin/pin_input.h"
 #include "common/base/secret_text.h"
@@ -348,6 +349,37 @@ static enum err retire_pin(struct setup *setup, const struct pin_source *source)
 	return setup_set_aside(setup, source->stored, &aside);
 }
 
+/* The token's user has logged in before, unless the token belongs to a node with a state folder. */
+static struct path locate_so_record(const struct setup *setup)
+{
+	const CK_TOKEN_INFO *token = &setup->login_token;
+	const struct bytes names[] = { { token->label, sizeof token->label },
+		                       { token->serialNumber, sizeof token->serialNumber } };
+	bool is_own_token = setup->config.module && strcmp(setup->config.uri, setup->uri) == 0;
+	return so_pin_record_locate(is_own_token ? setup->config.state_folder : nullptr,
+	                            setup->config.file, names, COUNT(names));
+}
+
+static enum err try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin,
+                        bool *is_wrong)
+{
+	if (user != CKU_SO)
+		return setup_try_pin(setup, user, pin, is_wrong);
+
+	struct path record = locate_so_record(setup);
+	enum err err = so_pin_record_check(record.text, pin, &setup->complaint);
+	if (err != ERR_OK)
+		return err;
+
+	err = setup_try_pin(setup, user, pin, is_wrong);
+	if (err == ERR_OK)
+		so_pin_record_update(record.text, pin, PIN_OUTCOME_ACCEPTED);
+	else if (*is_wrong || err == ERR_TOKEN)
+		so_pin_record_update(record.text, pin,
+		                     *is_wrong ? PIN_OUTCOME_REFUSED : PIN_OUTCOME_UNJUDGED);
+	return err;
+}
+
 /* No PIN is tried twice: a token locks after a few wrong ones. `refused` gets each of them. */
 static enum err verify_pin(struct setup *setup, const struct pin_source *source,
                            struct secret **pin, struct secret *refused[SETUP_TRIES])
@@ -368,8 +400,8 @@ static enum err verify_pin(struct setup *setup, const struct pin_source *source,
 		for (int i = 0; err == ERR_OK && i < try; i++)
 			is_wrong |= secret_equal(refused[i]->data, refused[i]->size, (*pin)->data,
 			                         (*pin)->size);
-		if (err != ERR_OK || (!is_wrong && ((err = setup_try_pin(setup, source->user, *pin,
-		                                                         &is_wrong)) == ERR_OK ||
+		if (err != ERR_OK || (!is_wrong && ((err = try_pin(setup, source->user, *pin,
+		                                                   &is_wrong)) == ERR_OK ||
 		                                    !is_wrong)))
 			return err;
 		const char *addition = secret_text_find_addition(*pin);

@@ -106,7 +106,7 @@ static void pin_history_opens_only_if_it_is_durable(void)
 
 static enum err allow_so_pin(void)
 {
-	scratch_write(path_join(scratch.path, SO_PIN_GUARD_FILE).text, "x", 1);
+	scratch_write(path_join(scratch.path, SO_PIN_RECORD_FILE).text, "x", 1);
 	return so_pin_guard_allow(scratch.path, NULL);
 }
 

@@ -1,6 +1,6 @@
 unit_programs += { 'base': { 'needs': [base_dep, json_output_dep], 'files': [
   'armour', 'array', 'buf', 'child', 'clock', 'config', 'config_edit', 'digest', 'disk_budget', 'draft', 'err', 'escape', 'fingerprint', 'format', 'id', 'initialiser',
-  'join_code', 'json_output', 'log', 'log_history', 'log_text', 'output', 'pin', 'secret', 'secret_text', 'state_folder', 'wait',
+  'join_code', 'json_output', 'log', 'log_history', 'log_text', 'output', 'pin', 'secret', 'secret_text', 'so_pin_record', 'state_folder', 'wait',
 ] } }
 unit_programs += { 'base-clock': { 'needs': [base_dep, stepped_clock_dep], 'files': [
   'reminder', 'report', 'routine', 'stepped_clock',

@@ -65,7 +65,7 @@ foreach file, link_args : {
   'reclaim': '-Wl,--wrap=token_stop,--wrap=token_failure_run,--wrap=pin_watch_get_state,--wrap=token_info,--wrap=members_read,--wrap=members_finish',
   'repeated_id': '-Wl,--wrap=directory_level,--wrap=domain_ticket_key',
   'resident_objects': '-Wl,--wrap=reseal_key',
-  'so_pin_guard': '-Wl,--wrap=offers_exist,--wrap=worker_run,--wrap=file_write,--wrap=module_login',
+  'so_pin_guard': '-Wl,--wrap=worker_run,--wrap=file_write,--wrap=module_login',
   'token_failure': [patches_token, '-Wl,--wrap=proofs_are_tokens_unlike,--wrap=domain_probe'],
 }
   test('node: ' + file, executable('test-node-' + file, file + '.c', include_directories: top, dependencies: [node_helpers['asks'], node_helpers['key_asks']],

@@ -1,13 +1,13 @@
-/* A node with offers passes one wrong SO PIN to its token. This program is also the worker that
+/* A node passes one wrong SO PIN to its token. This program is also the worker that
  * logs in, and there the PIN says how the token misbehaves. */
 #include "node/config/so_pin_guard.h"
 #include "backend/token/module.h"
 #include "backend/worker/worker.h"
 #include "common/base/file.h"
 #include "node/enrol/sponsor.h"
-#include "node/resident/offers.h"
 #include "tests/unit/node/asks.h"
 #include <errno.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #define WRONG_PIN "wrong-pin"
@@ -15,7 +15,9 @@
 #define VENDOR_CODE_PIN "vendor-code-pin"
 #define BUSY_PIN "busy-pin"
 
-static bool has_offers, is_disk_full;
+/* The worker is another process, so a variable of its environment fills the disk. */
+#define FULL_DISK_VARIABLE "CRATON_TEST_FULL_DISK"
+
 static unsigned workers;
 static void (*before_worker)(void);
 static struct complaint refusal;
@@ -45,17 +47,10 @@ enum err __wrap_module_login(const struct module *module, CK_SESSION_HANDLE sess
 	return __real_module_login(module, session, user, pin, complaint);
 }
 
-typeof(offers_exist) __wrap_offers_exist;
-bool __wrap_offers_exist(const struct node *node)
-{
-	(void)node;
-	return has_offers;
-}
-
 typeof(file_write) __wrap_file_write, __real_file_write;
 enum err __wrap_file_write(const char *path, const void *data, size_t size, unsigned mode)
 {
-	if (!strstr(path, SO_PIN_GUARD_FILE) || !is_disk_full)
+	if (!strstr(path, SO_PIN_RECORD_FILE) || !getenv(FULL_DISK_VARIABLE))
 		return __real_file_write(path, data, size, mode);
 
 	errno = ENOSPC;
@@ -90,12 +85,11 @@ static enum err send_pin(const char *pin)
 	return send_request(NULL, pin);
 }
 
-static void begin_with_offers(void)
+static void begin_allowed(void)
 {
 	begin();
 	CHECK_EQUAL(so_pin_guard_allow(house.config.state_folder, NULL), ERR_OK);
-	has_offers = true;
-	is_disk_full = false;
+	unsetenv(FULL_DISK_VARIABLE);
 	workers = 0;
 }
 
@@ -110,13 +104,12 @@ static void check_held_back(void)
 
 static void wrong_pin_is_the_last_until_root_allows_more(void)
 {
-	begin_with_offers();
+	begin_allowed();
 	CHECK_EQUAL(send_pin(SOFTHSM_SO_PIN), ERR_OK);
 	CHECK_EQUAL(send_pin(WRONG_PIN), ERR_REFUSED);
 	CHECK_EQUAL(workers, 2);
 	check_held_back();
 
-	has_offers = false;
 	house_stop(&house);
 	house_start(&house, false);
 	check_held_back();
@@ -125,19 +118,22 @@ static void wrong_pin_is_the_last_until_root_allows_more(void)
 	CHECK_EQUAL(send_pin(SOFTHSM_SO_PIN), ERR_OK);
 }
 
-static void node_without_offers_passes_on_every_pin(void)
+static void wrong_pin_of_a_command_counts_for_the_node(void)
 {
-	begin_with_offers();
-	has_offers = false;
-	CHECK_EQUAL(send_pin(WRONG_PIN), ERR_CONFIG);
-	CHECK_EQUAL(send_pin(SOFTHSM_SO_PIN), ERR_OK);
+	begin_allowed();
+	struct secret *pin = secret_create(WRONG_PIN, strlen(WRONG_PIN));
+	so_pin_record_update(
+		so_pin_record_locate(house.config.state_folder, nullptr, nullptr, 0).text, pin,
+		PIN_OUTCOME_REFUSED);
+	secret_destroy(pin);
+	check_held_back();
 }
 
 static void crash_or_unknown_code_counts_as_a_wrong_pin(void)
 {
 	static const char *const pins[] = { CRASHING_PIN, VENDOR_CODE_PIN };
 	for (size_t i = 0; i < sizeof pins / sizeof *pins; i++) {
-		begin_with_offers();
+		begin_allowed();
 		CHECK_EQUAL(send_pin(pins[i]), ERR_REFUSED);
 		CHECK_EQUAL(workers, 1);
 		check_held_back();
@@ -147,7 +143,7 @@ static void crash_or_unknown_code_counts_as_a_wrong_pin(void)
 static void busy_token_or_bad_request_does_not_count_as_a_wrong_pin(void)
 {
 	static struct enrol_request request = { .level = DOMAIN_TRUSTED };
-	begin_with_offers();
+	begin_allowed();
 	enrol_request_set_key(&request, &(struct bytes){ "no key", 6 });
 	CHECK_EQUAL(send_request(&request, SOFTHSM_SO_PIN), ERR_CONFIG);
 	CHECK_EQUAL(send_pin(BUSY_PIN), ERR_BUSY);
@@ -156,15 +152,13 @@ static void busy_token_or_bad_request_does_not_count_as_a_wrong_pin(void)
 
 static void send_second_pin(void)
 {
-	/* A node that crashed now would find the file. */
-	CU_ASSERT_TRUE(so_pin_guard_is_set(house.config.state_folder));
 	CU_ASSERT_FALSE(so_pin_guard_holds_back(house.node));
 	CHECK_EQUAL(send_pin(WRONG_PIN), ERR_BUSY);
 }
 
 static void only_one_pin_is_tried_at_a_time(void)
 {
-	begin_with_offers();
+	begin_allowed();
 	before_worker = send_second_pin;
 	CHECK_EQUAL(send_pin(WRONG_PIN), ERR_REFUSED);
 	CHECK_EQUAL(workers, 1);
@@ -172,12 +166,11 @@ static void only_one_pin_is_tried_at_a_time(void)
 
 static void no_pin_is_tried_on_a_full_disk(void)
 {
-	begin_with_offers();
-	is_disk_full = true;
-	CHECK_EQUAL(send_pin(WRONG_PIN), ERR_REFUSED);
-	CHECK_EQUAL(workers, 0);
+	begin_allowed();
+	setenv(FULL_DISK_VARIABLE, "yes", true);
+	CHECK_EQUAL(send_pin(SOFTHSM_SO_PIN), ERR_REFUSED);
 
-	is_disk_full = false;
+	unsetenv(FULL_DISK_VARIABLE);
 	CHECK_EQUAL(send_pin(SOFTHSM_SO_PIN), ERR_OK);
 }
 
@@ -188,7 +181,7 @@ static void close_house(void)
 
 TESTS_WITH("node: so_pin_guard", NULL, close_house,
            SAY(wrong_pin_is_the_last_until_root_allows_more),
-           SAY(node_without_offers_passes_on_every_pin),
+           SAY(wrong_pin_of_a_command_counts_for_the_node),
            SAY(crash_or_unknown_code_counts_as_a_wrong_pin),
            SAY(busy_token_or_bad_request_does_not_count_as_a_wrong_pin),
            SAY(only_one_pin_is_tried_at_a_time), SAY(no_pin_is_tried_on_a_full_disk))
