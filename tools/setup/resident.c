@@ -172,7 +172,7 @@ static void print_resident_options(const struct setup *setup)
 		struct path pair = path_format("%s=%s", variable->name, variable->value);
 		fprintf(stderr, " --resident-environment %s", shell_word_quote(pair.text).text);
 	}
-	fprintf(stderr, " --no-copying\n");
+	fprintf(stderr, "\n");
 }
 
 /* Replaces the options by those that print_resident_options shows. */
@@ -190,7 +190,6 @@ static void turn_into_second(struct setup *setup)
 	options->module = options->token = NULL;
 	options->environment.count = 0;
 	options->is_softhsm = true;
-	options->forbids_copying = true;
 
 	setup->options = options;
 	memset(&setup->report, 0, sizeof setup->report);

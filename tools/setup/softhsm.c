@@ -170,11 +170,23 @@ static enum err write_conf(struct setup *setup)
 	if (path_exists(file))
 		return setup_forbid_copying(setup);
 
-	const char *mechanisms = setup->options->forbids_copying ? SOFTHSM_NO_COPYING_LINE "\n"
-	                                                         : "";
-	struct path text = path_format("directories.tokendir = %s\nlog.level = ERROR\n%s",
-	                               setup->softhsm_tokens.text, mechanisms);
+	struct path text = path_format(
+		"directories.tokendir = %s\nlog.level = ERROR\n" SOFTHSM_NO_COPYING_LINE "\n",
+		setup->softhsm_tokens.text);
 	return setup_write(setup, file, text.text, strlen(text.text), 0644, false);
+}
+
+/* A new token also lacks the copying mechanisms if its settings are left from an earlier one. The
+ * owner's own list of mechanisms stays, and the token then needs consent if it reveals keys. */
+static enum err update_conf(struct setup *setup)
+{
+	bool has_changed;
+	struct complaint why = { "" };
+	enum err err = softhsm_forbid_copying(setup_file(setup, "softhsm2.conf").text, &has_changed,
+	                                      &why);
+	if (err == ERR_OK || err == ERR_CONFIG)
+		return ERR_OK;
+	return complain(&setup->complaint, err, "%s", why.text);
 }
 
 enum err setup_create_softhsm(struct setup *setup)
@@ -210,6 +222,8 @@ enum err setup_create_softhsm(struct setup *setup)
 	/* A kill inside SoftHSM can leave a token that has its label and no SO PIN, and cannot be
 	 * initialised again. */
 	err = has_usable ? ERR_OK : setup_clear_token_folder(setup);
+	if (err == ERR_OK)
+		err = update_conf(setup);
 	return err == ERR_OK
 	               ? (setup->is_spare ? create_spare_token : create_token)(setup, label.text)
 	               : err;

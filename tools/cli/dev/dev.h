@@ -86,7 +86,8 @@ struct dev {
 	/* True if `module` is the default SoftHSM, so that each node needs its own token folder. */
 	bool is_softhsm;
 
-	/* True if each softhsm2.conf switches off the copying mechanisms. */
+	/* True if each softhsm2.conf switches off the copying mechanisms. It may be false in a
+	 * cluster of an earlier release. */
 	bool forbids_copying;
 
 	/* The kind of the nodes' second tokens, as an enum dev_resident. */
@@ -219,8 +220,7 @@ enum err dev_make_node(const struct dev *dev, const struct dev_node *node,
                        struct complaint *complaint);
 
 /* Creates tokens/ and new PINs in `folder`, and softhsm2.conf if `is_softhsm` is true. */
-enum err dev_make_token_files(const struct dev *dev, const char *folder, bool is_softhsm,
-                              struct complaint *complaint);
+enum err dev_make_token_files(const char *folder, bool is_softhsm, struct complaint *complaint);
 
 /* Initialises the node's token with the PINs in the node's folder. */
 enum err dev_make_token(const struct dev *dev, const struct dev_node *node,

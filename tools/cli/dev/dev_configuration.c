@@ -141,8 +141,7 @@ static enum err make_pins(const char *stem, struct complaint *complaint)
 	return err == ERR_OK ? make_pin(path_format("%s.so-pin", stem).text, complaint) : err;
 }
 
-enum err dev_make_token_files(const struct dev *dev, const char *folder, bool is_softhsm,
-                              struct complaint *complaint)
+enum err dev_make_token_files(const char *folder, bool is_softhsm, struct complaint *complaint)
 {
 	struct path tokens = path_join(folder, "tokens");
 	enum err err = make_folder(tokens.text, complaint);
@@ -156,8 +155,7 @@ enum err dev_make_token_files(const struct dev *dev, const char *folder, bool is
 	               "directories.tokendir = %s\nobjectstore.backend = file\nlog.level = ERROR\n"
 	               "slots.removable = false\n",
 	               tokens.text);
-	if (dev->forbids_copying)
-		buf_add_format(&text, SOFTHSM_NO_COPYING_LINE "\n");
+	buf_add_format(&text, SOFTHSM_NO_COPYING_LINE "\n");
 	return dev_save_text(&text, path_join(folder, "softhsm2.conf").text, 0600, complaint);
 }
 
@@ -333,8 +331,7 @@ enum err dev_make_node(const struct dev *dev, const struct dev_node *node,
 		err = write_node(dev, node, complaint);
 	if (err != ERR_OK || node->is_witness)
 		return err;
-	err = dev_make_token_files(dev, dev_path(dev, NULL, node->name), !dev_has_nss(node),
-	                           complaint);
+	err = dev_make_token_files(dev_path(dev, NULL, node->name), !dev_has_nss(node), complaint);
 	if (err == ERR_OK && dev_has_second_token(dev, node))
 		err = dev_resident_make_files(dev, node, complaint);
 	return err == ERR_OK ? dev_make_token(dev, node, complaint) : err;

@@ -20,7 +20,7 @@ struct domain_task {
 	int request[2], answer[2]; /* pipes: from the node that enrols, and to it */
 };
 
-/* `level_option` is the option that takes the level `user`, or NULL. */
+/* `level_option` is the option that takes the level `user`, or NULL. A trial accepts every token, because the PINs lie beside it. */
 static void task_init(struct domain_task *task, const struct dev *dev, const struct dev_programs *programs,
                       const struct dev_node *node, const char *deed, const char *level_option)
 {
@@ -68,7 +68,7 @@ static enum err admit(struct domain_task *task, const struct dev *dev, const str
 {
 	struct domain_task host;
 	struct path what = path_format("admitting node %s to the domain", task->node->name);
-	task_init(&host, dev, programs, &dev->nodes[0], "admit", dev_has_nss(task->node) ? "--accept-level" : NULL);
+	task_init(&host, dev, programs, &dev->nodes[0], "admit", "--accept-level");
 	host.streams[STDIN_FILENO] = task->request[END_READ];
 	host.streams[STDOUT_FILENO] = task->answer[END_WRITE];
 	return dev_tool_wait(&host.child, child_start(&host.child), what.text, complaint);
@@ -104,7 +104,7 @@ static enum err enrol_all(const struct dev *dev, const struct dev_programs *prog
 enum err dev_make_domain(const struct dev *dev, const struct dev_programs *programs, struct complaint *complaint)
 {
 	struct domain_task task;
-	task_init(&task, dev, programs, &dev->nodes[0], "create", dev_has_nss(&dev->nodes[0]) ? "--level" : NULL);
+	task_init(&task, dev, programs, &dev->nodes[0], "create", dev_has_nss(&dev->nodes[0]) ? "--level" : "--accept-level");
 	enum err err = dev_tool_wait(&task.child, child_start(&task.child), "making the domain", complaint);
 	return err == ERR_OK ? enrol_all(dev, programs, complaint) : err;
 }

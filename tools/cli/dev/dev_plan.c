@@ -279,7 +279,8 @@ static enum err plan_resident(const char *text, struct dev *dev, struct complain
 	return ERR_OK;
 }
 
-static enum err plan_no_copying(struct dev *dev, struct complaint *complaint)
+/* The option names the default, so it only has to be true. */
+static enum err check_no_copying(const struct dev *dev, struct complaint *complaint)
 {
 	if (!dev->module)
 		return complain(complaint, ERR_CONFIG,
@@ -288,8 +289,6 @@ static enum err plan_no_copying(struct dev *dev, struct complaint *complaint)
 		return complain(complaint, ERR_CONFIG,
 		                "--no-copying does not change the file that SOFTHSM2_CONF names; "
 		                "unset that variable");
-
-	dev->forbids_copying = true;
 	return ERR_OK;
 }
 
@@ -300,7 +299,10 @@ enum err dev_plan(const struct options *options, const char *dir, struct dev *de
 	int tokens[DEV_NODES_MAX] = { 0 };
 	/* beside --token, --module names NSS */
 	const char *module = options->token ? NULL : options->module;
-	*dev = (struct dev){ .dir = strdup(dir), .is_softhsm = !module, .kmip.name = "kmip" };
+	*dev = (struct dev){ .dir = strdup(dir),
+		             .is_softhsm = !module,
+		             .forbids_copying = true,
+		             .kmip.name = "kmip" };
 	enum err err = dev->dir ? plan_count(options->nodes, &count, complaint) : ERR_NO_MEMORY;
 	if (err == ERR_OK)
 		err = plan_transport(options->transport, &dev->transport, complaint);
@@ -322,7 +324,7 @@ enum err dev_plan(const struct options *options, const char *dir, struct dev *de
 		               "%s is too long a path for Unix sockets; choose a shorter --dir",
 		               dev->dir);
 	if (err == ERR_OK && options->no_copying)
-		err = plan_no_copying(dev, complaint);
+		err = check_no_copying(dev, complaint);
 	if (err == ERR_OK && options->resident)
 		err = plan_resident(options->resident, dev, complaint);
 	if (err != ERR_OK)

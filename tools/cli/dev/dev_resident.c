@@ -41,7 +41,7 @@ enum err dev_resident_make_files(const struct dev *dev, const struct dev_node *n
 	struct buf text = DEV_EMPTY_TEXT;
 
 	describe_token(dev, node, &token);
-	enum err err = dev_make_token_files(dev, path_parent(token.stem.text).text,
+	enum err err = dev_make_token_files(path_parent(token.stem.text).text,
 	                                    !dev_has_tpm(dev, node), complaint);
 	if (err != ERR_OK)
 		return err;
