@@ -45,7 +45,7 @@ backend_second_lib = static_library('backend-second',
 backend_second_dep = declare_dependency(link_with: backend_second_lib, dependencies: backend_second_deps)
 # What a token can do, found out by trying.
 backend_lib = static_library('backend',
-  'survey/cache.c', 'survey/capabilities.c', 'survey/requirements.c', 'survey/requirements_try.c', 'survey/sample.c', 'survey/survey.c',
+  'survey/cache.c', 'survey/capabilities.c', 'survey/disclosure_trial.c', 'survey/requirements.c', 'survey/requirements_try.c', 'survey/sample.c', 'survey/survey.c',
   'survey/option.c', 'survey/option_trial.c', 'survey/pair_trial.c', 'survey/sample_use.c', 'survey/survey_key.c', 'survey/survey_worker.c',
   'survey/question/question.c', 'survey/question/question_answers.c', 'survey/question/question_cases.c', 'survey/question/question_classify.c',
   'survey/question/question_calls.c', 'survey/question/question_exchange.c', 'survey/question/question_fixed.c', 'survey/question/question_input.c', 'survey/question/question_judge.c', 'survey/question/question_keys.c',

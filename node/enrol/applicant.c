@@ -62,7 +62,8 @@ static void describe_token(struct applicant *applicant, enum domain_level level)
 	struct enrol_request *request = &applicant->request;
 	CK_TOKEN_INFO token = enrolment_token(applicant->enrolment);
 	*request = (struct enrol_request){ .is_spare = applicant->config->is_spare,
-		                           .level = level };
+		                           .level = level,
+		                           .reveals_keys = applicant->reveals_keys };
 
 	snprintf(request->name, sizeof request->name, "%s", applicant->config->name);
 	memcpy(request->label, token.label, token_text_size(token.label, sizeof token.label));
@@ -191,7 +192,7 @@ enum err applicant_create_code(struct applicant *applicant, struct complaint *co
 		.name = applicant->config->name,
 		.level = applicant->config->is_witness ? JOIN_OFFER_WITNESS
 		         : applicant->is_enrolled ? ""
-		                                  : domain_level_name(applicant->request.level),
+		                                  : enrol_request_name_level(&applicant->request),
 		.tls_key = { applicant->tls_key_hash, SHA256_SIZE },
 		.transport_key = { applicant->request.fingerprint,
 		                   applicant->is_enrolled ? 0 : SHA256_SIZE },

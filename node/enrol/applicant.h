@@ -45,6 +45,9 @@ struct applicant {
 	 * keys as an empty token does, even if the cluster's domain is among them. */
 	bool is_new_domain;
 
+	/* True if the token reveals closed keys. Its request then says so. */
+	bool reveals_keys;
+
 	/* The callback that stores a new member's id, and its argument. If `keep` is NULL, the host
 	 * cannot become a new member. */
 	applicant_keeper *keep;

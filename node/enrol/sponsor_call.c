@@ -65,7 +65,7 @@ static enum err check_commitment(const struct sponsor_call *call, struct complai
 		.name = call->member->name,
 		.level = call->is_witness          ? JOIN_OFFER_WITNESS
 		         : call->reply.is_enrolled ? ""
-		                                   : domain_level_name(call->request.level),
+		                                   : enrol_request_name_level(&call->request),
 		.transport_key = { call->request.fingerprint,
 		                   call->reply.is_enrolled ? 0 : SHA256_SIZE },
 	};

@@ -1,9 +1,11 @@
 /* This node's TokenRecord, which tells the other members about its token. */
 #include "common/base/array.h"
+#include "common/base/revealing.h"
 #include "node/health/health.h"
 #include "node/proof/proof_private.h"
 #include "common/messages/bytes.h"
 #include "common/token/choice.h"
+#include "store/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -64,6 +66,16 @@ static void describe_token(const CK_TOKEN_INFO *info, char *out, size_t size)
 	         info->firmwareVersion.minor);
 }
 
+static const char *name_level(const struct node *node)
+{
+	const struct disclosure disclosure = { .flags = domain_disclosure_flags(node->domain) };
+	enum domain_level level = domain_level(node->domain);
+	if (level == DOMAIN_TRUSTED && disclosure_is_found(&disclosure) &&
+	    directory_level(node->directory) >= REVEALING_LEVEL)
+		return REVEALING_NAME;
+	return domain_level_name(level);
+}
+
 /* Builds this node's record with these samples and refusals, and packs it into `out`. */
 static enum err pack_record(const struct proofs *proofs, const uint8_t identity[SHA256_SIZE],
                             struct samples *samples, struct refusals *refusals, struct buf *out)
@@ -88,7 +100,7 @@ static enum err pack_record(const struct proofs *proofs, const uint8_t identity[
 	/* The casts are safe, because packing only reads the fields. */
 	record.domain = (ProtobufCBinaryData){ DOMAIN_ID_SIZE,
 		                               (uint8_t *)(uintptr_t)domain_id(node->domain) };
-	record.level = (char *)(uintptr_t)domain_level_name(domain_level(node->domain));
+	record.level = (char *)(uintptr_t)name_level(node);
 	record.model = (ProtobufCBinaryData){ SHA256_SIZE, model };
 	record.description = description;
 	record.samples = samples->list;

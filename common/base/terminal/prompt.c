@@ -1,5 +1,6 @@
 #include "common/base/terminal/prompt.h"
 #include "common/base/escape.h"
+#include "common/base/revealing.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -162,22 +163,44 @@ enum err prompt_line(const char *question, char *out, size_t size, struct compla
 	return ERR_OK;
 }
 
+static struct complaint describe_risk(const struct lower_level *lower)
+{
+	struct complaint risk;
+	if (strcmp(lower->level, REVEALING_NAME) == 0)
+		complaint_set(
+			&risk,
+			"the token of %.64s reveals keys: with the domain keys in it, root on "
+			"its host could read every key of the cluster, even one that is not "
+			"extractable (\"Keys that derive\" in protection.md)",
+			lower->applicant);
+	else
+		complaint_set(&risk,
+		              "%.64s asks for the domain's keys at protection level %.16s, but the "
+		              "token that gives them has level %.16s: every key of the cluster "
+		              "would be only as safe as in the lower one",
+		              lower->applicant, lower->level, lower->giver);
+	return risk;
+}
+
+/* The level user allows all that a revealing token does. */
+static bool is_accepted(const char *accepted, const char *level)
+{
+	if (strcmp(accepted, "user") == 0 && strcmp(level, REVEALING_NAME) == 0)
+		return true;
+	return strcmp(accepted, level) == 0;
+}
+
 enum err accept_level_confirm(const char *accepted, const struct lower_level *lower,
                               struct complaint *complaint)
 {
-	char text[400], question[448];
-	struct complaint unheeded;
-	if (accepted && strcmp(accepted, lower->level) == 0)
+	if (accepted && is_accepted(accepted, lower->level))
 		return ERR_OK;
-	snprintf(text, sizeof text,
-	         "%.64s asks for the domain's keys at protection level %.16s, but the token that "
-	         "gives them has level %.16s: every key of the cluster would "
-	         "be only as safe as in the lower one",
-	         lower->applicant, lower->level, lower->giver);
-	snprintf(question, sizeof question, "%s. Give them? (yes/no)", text);
-	enum err err = accepted ? ERR_REFUSED : prompt_yes(question, &unheeded);
-	return err == ERR_OK
-	               ? ERR_OK
-	               : complain(complaint, err, "%s. To accept that, say --accept-level %.16s",
-	                          text, lower->level);
+
+	struct complaint risk = describe_risk(lower), question, unheeded;
+	complaint_set(&question, "%s. Give it the keys? (yes/no)", risk.text);
+	enum err err = accepted ? ERR_REFUSED : prompt_yes(question.text, &unheeded);
+	if (err == ERR_OK)
+		return ERR_OK;
+	return complain(complaint, err, "%s. To accept that, say --accept-level %.16s", risk.text,
+	                lower->level);
 }

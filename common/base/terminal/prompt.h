@@ -46,9 +46,10 @@ struct lower_level {
 /* Obtains the operator's consent to copy the domain keys (the keys that all tokens of the cluster
  * share to wrap the stored keys) to a token that would protect them less well than the exporting
  * token does. `lower` names the protection levels of both tokens. `accepted` is the value of
- * --accept-level. If it is NULL, the operator is asked at the terminal.
+ * --accept-level. If it is NULL, the operator is asked at the terminal. A token that reveals keys
+ * (common/base/revealing.h) always needs consent, for which "user" counts too.
  *
- * Returns ERR_REFUSED if `accepted` is not lower->level or the operator declines, and ERR_CONFIG if
- * there is no terminal. The error message names both levels and the option. */
+ * Returns ERR_REFUSED if `accepted` names another level or the operator declines, and ERR_CONFIG
+ * if there is no terminal. The error message names the risk and the option. */
 enum err accept_level_confirm(const char *accepted, const struct lower_level *lower,
                               struct complaint *complaint);

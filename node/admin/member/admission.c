@@ -33,9 +33,8 @@ bool admission_describe_token(struct node *node, char **label, char **serial, ch
 
 char *admission_copy_lower_level(const struct node *node, const struct enrol_request *request)
 {
-	return strdup(request->level < domain_level(node->domain)
-	                      ? domain_level_name(request->level)
-	                      : "");
+	bool is_lower = enrol_request_needs_consent(request, domain_level(node->domain));
+	return strdup(is_lower ? enrol_request_name_level(request) : "");
 }
 
 /* Reads the members' records. If `name` is missing, the leader may have added it a moment ago, so
@@ -219,7 +218,7 @@ static CK_RV record_admission(struct admission *admission)
 static bool describe_request(const struct node *node, const struct sponsor_call *call,
                              Craton__MemberMeetReply *reply)
 {
-	reply->level = strdup(domain_level_name(call->request.level));
+	reply->level = strdup(enrol_request_name_level(&call->request));
 	reply->lower_level = admission_copy_lower_level(node, &call->request);
 	reply->host_serial = strdup(call->request.serial);
 	return reply->level && reply->lower_level && reply->host_serial &&

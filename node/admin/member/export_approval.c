@@ -56,7 +56,7 @@ CK_RV admission_approve_export(struct context *context, const struct export *exp
 		enrol_format_fingerprint(export->request, fingerprint);
 		buf_add_format(&words,
 		               ", and give the domain keys at level %s to the transport key %s",
-		               domain_level_name(export->request->level), fingerprint);
+		               enrol_request_name_level(export->request), fingerprint);
 	}
 	if (export->call && export->call->code)
 		buf_add_format(&words, ", and give the cluster secret to the TLS key %s",

@@ -45,7 +45,7 @@ void replacing_host_init(struct replacing_host *host, const struct sponsor_call 
 	if (!call->is_running && !call->reply.is_enrolled) {
 		memcpy(host->transport_key, call->request.fingerprint, SHA256_SIZE);
 		message->transport_key = (ProtobufCBinaryData){ SHA256_SIZE, host->transport_key };
-		message->level = wire_text(domain_level_name(call->request.level));
+		message->level = wire_text(enrol_request_name_level(&call->request));
 	}
 }
 

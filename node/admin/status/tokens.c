@@ -1,6 +1,7 @@
 /* Describes for the status which kinds of keys each member's token creates, and explains to the
  * operator why a member leaves a kind to the others (node/proof/proof_view.h). */
 #include "common/base/array.h"
+#include "common/base/revealing.h"
 #include "node/admin/admin_private.h"
 #include "node/agreement/agreement.h"
 #include "node/proof/proof_view.h"
@@ -252,17 +253,25 @@ static bool add_openers(const struct proof_view *view, size_t kind, const struct
 	return ok;
 }
 
+static bool has_level(const struct proof_view *view, const char *level)
+{
+	for (size_t i = 0; i < view->count; i++)
+		if (view->members[i].record && strcmp(view->members[i].record->level, level) == 0)
+			return true;
+	return false;
+}
+
 /* Sets the cluster's protection level, which is the lowest of all members' tokens. */
 static bool set_level(const struct proof_view *view, Craton__Status *status)
 {
-	enum domain_level lowest = DOMAIN_LEVEL_COUNT, level;
-	for (size_t i = 0; i < view->count; i++)
-		if (view->members[i].record &&
-		    domain_level_parse(view->members[i].record->level, &level) && level < lowest)
-			lowest = level;
+	const char *const levels[] = { domain_level_name(DOMAIN_USER), REVEALING_NAME,
+		                       domain_level_name(DOMAIN_ADOPTED),
+		                       domain_level_name(DOMAIN_TRUSTED) };
+	size_t lowest = 0;
+	while (lowest < COUNT(levels) && !has_level(view, levels[lowest]))
+		lowest++;
 
-	status->protection_level = strdup(lowest == DOMAIN_LEVEL_COUNT ? ""
-	                                                               : domain_level_name(lowest));
+	status->protection_level = strdup(lowest < COUNT(levels) ? levels[lowest] : "");
 	return status->protection_level;
 }
 

@@ -1,6 +1,7 @@
 /* The request and the answer of an enrolment are accepted only from a node of the cluster, and only
  * for this enrolment. */
 #include "node/enrol/message.h"
+#include "node/enrol/sponsor.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include <openssl/pem.h>
@@ -176,6 +177,28 @@ static void lower_level_of_a_request_is_signed(void)
 	CHECK_EQUAL(read_request(), ERR_REFUSED);
 }
 
+static void revealing_token_needs_consent_at_every_level(void)
+{
+	write_request(b, (struct enrol_request){ .level = DOMAIN_TRUSTED, .reveals_keys = true });
+	CHECK_EQUAL(read_request(), ERR_OK);
+	CHECK_EQUAL(parsed.level, DOMAIN_TRUSTED);
+	for (enum domain_level own = DOMAIN_USER; own < DOMAIN_LEVEL_COUNT; own++) {
+		CHECK_EQUAL(sponsor_confirm_level(&parsed, own, "", &complaint), ERR_REFUSED);
+		CHECK_EQUAL(sponsor_confirm_level(&parsed, own, "adopted", &complaint),
+		            ERR_REFUSED);
+		CHECK_EQUAL(sponsor_confirm_level(&parsed, own, "revealing", &complaint), ERR_OK);
+		CHECK_EQUAL(sponsor_confirm_level(&parsed, own, "user", &complaint), ERR_OK);
+	}
+
+	/* The level becomes the token's label. */
+	change_message("\x42\011revealing", "\x2a\011revealing");
+	CHECK_EQUAL(read_request(), ERR_REFUSED);
+
+	parsed = (struct enrol_request){ .level = DOMAIN_USER };
+	CHECK_EQUAL(sponsor_confirm_level(&parsed, DOMAIN_TRUSTED, "revealing", &complaint),
+	            ERR_REFUSED);
+}
+
 static void node_refuses_an_unsigned_answer(void)
 {
 	struct identity signer;
@@ -249,7 +272,8 @@ TESTS_WITH("node: enrolment", set_up, tear_down,
            SAY(request_of_a_foreign_node_is_refused),
            SAY(changed_request_is_refused_or_unsigned_or_the_same),
            SAY(answer_is_valid_for_its_request_only), SAY(unsigned_request_names_its_token),
-           SAY(lower_level_of_a_request_is_signed), SAY(node_refuses_an_unsigned_answer),
+           SAY(lower_level_of_a_request_is_signed),
+           SAY(revealing_token_needs_consent_at_every_level), SAY(node_refuses_an_unsigned_answer),
            SAY(other_text_is_malformed), SAY(call_and_reply_without_their_last_byte_are_malformed),
            SAY(host_that_asks_for_the_domain_keys_is_no_witness),
            SAY(grant_cannot_add_a_line_to_the_settings))

@@ -6,6 +6,7 @@
 #include "backend/survey/survey_worker.h"
 #include "backend/token/answer.h"
 #include "backend/worker/worker.h"
+#include "common/base/revealing.h"
 #include "common/base/terminal/progress.h"
 #include "tools/commands/domain/domain_private.h"
 #include "tools/commands/domain/domain_report.h"
@@ -189,6 +190,18 @@ static void show_names(const char *title, const char *const names[], size_t coun
 	puts(count ? "" : "none");
 }
 
+static bool reveals_keys(const struct requirements_report *report)
+{
+	return report->findings[REQUIREMENT_NO_PIECES].result == FINDING_LIMITED;
+}
+
+/* A token that reveals keys reaches REVEALING_NAME in place of trusted. */
+static const char *name_level(const struct requirements_report *report, enum domain_level level)
+{
+	return level == DOMAIN_TRUSTED && reveals_keys(report) ? REVEALING_NAME
+	                                                       : domain_level_name(level);
+}
+
 static void show_levels(const struct requirements_report *report)
 {
 	static const char *const words[] = { [FINDING_MET] = "yes",
@@ -196,7 +209,7 @@ static void show_levels(const struct requirements_report *report)
 		                             [FINDING_UNKNOWN] = "unknown" };
 	printf("levels:   ");
 	for (int level = DOMAIN_LEVEL_COUNT - 1; level >= 0; level--)
-		printf("%s %s%s", domain_level_name((enum domain_level)level),
+		printf("%s %s%s", name_level(report, (enum domain_level)level),
 		       words[requirements_level(report, (enum domain_level)level)],
 		       level ? ", " : "");
 	putchar('\n');
@@ -217,10 +230,13 @@ static void show_next_step(const struct requirements_report *report)
 	const char *level = trusted == FINDING_MET ? "" : " --level user";
 	if (report->has_domain)
 		printf("result:   can be a member, and holds a domain's keys at level %s\n",
-		       domain_level_name(report->level));
+		       name_level(report, report->level));
 	else if (trusted == FINDING_UNKNOWN)
 		puts("result:   can be a member; to test level trusted too, check again with "
 		     "--so-pin-file FILE");
+	else if (trusted == FINDING_MET && reveals_keys(report))
+		puts("result:   can be a member, if you consent with "
+		     "--accept-level " REVEALING_NAME);
 	else if (trusted == FINDING_MET || user == FINDING_MET)
 		printf("result:   can be a member: `domain create%s` for the first token of a new "
 		       "cluster, `domain enroll%s` for a further one\n",
@@ -336,6 +352,12 @@ static void write_result(const struct requirements_report *report, const Craton_
 	for (int level = 0; level < DOMAIN_LEVEL_COUNT; level++)
 		json_put_text(levels, domain_level_name((enum domain_level)level),
 		              finding_name(requirements_level(report, (enum domain_level)level)));
+	if (reveals_keys(report)) {
+		json_put_text(levels, REVEALING_NAME,
+		              finding_name(requirements_level(report, DOMAIN_TRUSTED)));
+		json_put_text(levels, domain_level_name(DOMAIN_TRUSTED),
+		              finding_name(FINDING_MISSED));
+	}
 	json_put_unsigned(document, "sessions", report->sessions);
 	json_put(document, "keys",
 	         json_from_texts((char *const *)report->served, report->served_count));

@@ -1,6 +1,7 @@
 /* `cratond domain show`. `create`, `adopt` and `renew` print the same report when they finish. */
 #include "backend/domain/domain_list.h"
 #include "backend/worker/worker.h"
+#include "common/base/revealing.h"
 #include "common/base/text/format.h"
 #include "common/base/text/shell_word.h"
 #include "tools/commands/backup_check.h"
@@ -81,29 +82,39 @@ static enum err show_safety(struct domain_invocation *task, struct domain *domai
 	return ERR_OK;
 }
 
-static void show_entry(const struct domain_entry *entry, const struct domain *shown)
+static const char *name_level(enum domain_level level, const struct disclosure *disclosure)
 {
+	if (level == DOMAIN_TRUSTED && disclosure_is_found(disclosure))
+		return REVEALING_NAME;
+	return domain_level_name(level);
+}
+
+static void show_entry(const struct domain_entry *entry, const struct domain *shown,
+                       const struct disclosure *disclosure)
+{
+	const char *level = name_level(entry->level, disclosure);
 	struct path id = path_format("%s", hex_format(entry->id, DOMAIN_ID_SIZE).text);
 	json_t *row = json_append(json_result_list("domains"), json_object());
 	json_put(row, "domain", entry->has_id ? json_from_text(id.text) : json_null());
 	json_put_unsigned(row, "number", entry->number);
-	json_put_text(row, "protection_level", domain_level_name(entry->level));
+	json_put_text(row, "protection_level", level);
 	json_put_bool(row, "complete", entry->is_complete);
 	if (entry->number == domain_number(shown))
 		return;
 
 	printf("also:   %s (%s, level %s, labelled \"%s\"%s)\n", entry->has_id ? id.text : "no id",
-	       entry->number < domain_number(shown) ? "earlier" : "later",
-	       domain_level_name(entry->level), domain_key_labels(entry->level, entry->number).text,
+	       entry->number < domain_number(shown) ? "earlier" : "later", level,
+	       domain_key_labels(entry->level, entry->number).text,
 	       entry->is_complete ? "" : ", incomplete");
 }
 
-static enum err show_all_domains(struct domain_invocation *task, struct domain *shown)
+static enum err show_all_domains(struct domain_invocation *task, struct domain *shown,
+                                 const struct disclosure *disclosure)
 {
 	struct domain_list list;
 	enum err err = domain_list_read(domain_token(shown), &list, &task->complaint);
 	for (size_t i = 0; err == ERR_OK && i < list.count; i++)
-		show_entry(&list.entries[i], shown);
+		show_entry(&list.entries[i], shown, disclosure);
 
 	if (err == ERR_OK && list.count > 1)
 		show_fact("note:", "note",
@@ -210,10 +221,11 @@ enum err domain_show(struct domain_invocation *task, const char *lack)
 		show_fact("domain:", "domain", hex_format(domain_id(domain), DOMAIN_ID_SIZE).text);
 		show_fact("token:", "label", TOKEN_TEXT(info.label));
 		show_fact("serial:", "serial", TOKEN_TEXT(info.serialNumber));
-		show_fact("level:", "protection_level", domain_level_name(domain_level(domain)));
+		show_fact("level:", "protection_level",
+		          name_level(domain_level(domain), &disclosure));
 		err = show_safety(task, domain, lack, &disclosure);
 		if (err == ERR_OK)
-			err = show_all_domains(task, domain);
+			err = show_all_domains(task, domain, &disclosure);
 		if (err == ERR_OK && task->options->backup)
 			err = verify_backup(task, domain);
 		domain_close(domain);
