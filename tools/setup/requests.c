@@ -69,6 +69,20 @@ enum node_progress setup_query_node(const struct setup *setup, struct complaint 
 	return progress;
 }
 
+struct complaint setup_query_damage(const struct setup *setup)
+{
+	struct complaint damage = { "" };
+	struct vitals vitals;
+	Craton__Reply *reply = NULL;
+	enum err err = send_request(setup, REQUEST_FOR(status, NULL), STATUS_MS,
+	                            &(struct id){ { 0 } }, &reply);
+	if (err == ERR_OK && reply->body_case == CRATON__REPLY__BODY_STATUS &&
+	    vitals_unpack(reply->status->vitals.data, reply->status->vitals.len, &vitals))
+		complaint_set(&damage, "%s", vitals.texts[VITAL_STATE_DAMAGE]);
+	reply_free(reply);
+	return damage;
+}
+
 bool setup_is_idle(const struct setup *setup)
 {
 	Craton__Reply *reply = NULL;

@@ -190,7 +190,9 @@ static enum err report_finished(struct setup *setup)
 		                "%s, or choose another --name",
 		                setup->name, option, setup->file.text);
 
-	enum err err = setup_forbid_copying(setup);
+	enum err err = setup_check_member_state(setup);
+	if (err == ERR_OK)
+		err = setup_forbid_copying(setup);
 	if (err == ERR_OK)
 		err = setup_allow_usb(setup);
 	if (err != ERR_OK)
@@ -439,7 +441,7 @@ static void print_disaster_list(const struct setup *setup)
 	       setup->authority_files.folder);
 	printf("  * a recent backup: %s backup save FILE\n", craton.text);
 	printf("  * a spare token, its folder and its PINs: %s spare create NAME --dir DIR%s\n",
-	       craton.text, setup->is_softhsm ? " --softhsm --no-copying" : "");
+	       craton.text, setup->is_softhsm ? " --softhsm" : "");
 }
 
 static void print_result(const struct setup *setup)

@@ -13,6 +13,7 @@
  *   worker         A child process that runs the vendor's PKCS#11 module. */
 #pragma once
 #include "backend/survey/requirements.h"
+#include "backend/domain/disclosure_test.h"
 #include "backend/token/provision.h"
 #include "common/base/path.h"
 #include "common/base/text/shell_word.h"
@@ -202,6 +203,9 @@ struct setup {
 
 	/* The options to which `options` points if they are not those of the command line. */
 	struct setup_options derived_options;
+
+	/* True if setup_check_disclosure has found that the token reveals closed keys. */
+	bool reveals_keys;
 
 	/* The warning that the token seals no key pairs, or an empty text. */
 	struct complaint pair_warning;
@@ -493,6 +497,9 @@ enum err setup_try_without_pin(struct setup *second);
  * requirement that is not met is recorded in the report, and is not an error. */
 enum err setup_try_requirements(struct setup *setup, unsigned trials);
 
+/* Tests whether the token reveals closed keys. */
+struct disclosure setup_try_disclosure(struct setup *setup);
+
 /* Tests whether the token seals key pairs, and sets setup->pair_warning. */
 void setup_try_pairs(struct setup *setup);
 
@@ -588,6 +595,14 @@ enum err setup_find_wrap_mechanism(struct setup *setup);
  * reaches only the level "user", lowers setup->level, provided that the operator agrees on the
  * terminal. A token that has domain keys already is not tested. */
 enum err setup_choose_level(struct setup *setup);
+
+/* Obtains the operator's consent if the token reveals closed keys although its protection level is
+ * above user. The errors are those of accept_level_confirm. */
+enum err setup_check_disclosure(struct setup *setup);
+
+/* Returns the value for --accept-level to which the operator has consented for this token, or
+ * NULL. */
+const char *setup_name_accepted_level(const struct setup *setup);
 
 /* Warns the operator of `init` if the token seals no key pairs. Returns ERR_REFUSED if an operator
  * at the terminal then chooses to stop. */
@@ -738,6 +753,15 @@ enum err setup_record_certificates(struct setup *setup);
 /* Returns true if the running node reports that its cluster has no objects and no other members.
  * Returns false if the node does not reply. */
 bool setup_is_idle(const struct setup *setup);
+
+/* Returns the damage that the running node reports in its state folder, or an empty text. */
+struct complaint setup_query_damage(const struct setup *setup);
+
+/* ---- member_state.c */
+
+/* Returns ERR_DAMAGED if the node is a member, and reports damage or is stopped with a damaged
+ * log. */
+enum err setup_check_member_state(struct setup *setup);
 
 /* Asks the node for the id of the cluster that it has founded, and writes the id to the file
  * NOTE_CLUSTER. Does nothing if that file exists, or if this node is not the founder. */
