@@ -4,6 +4,7 @@
 #include "node/health/health.h"
 #include "node/proof/proof_private.h"
 #include "common/messages/bytes.h"
+#include "common/status/marks.h"
 #include "common/token/choice.h"
 #include "store/level.h"
 #include <stdio.h>
@@ -111,6 +112,7 @@ static enum err pack_record(const struct proofs *proofs, const uint8_t identity[
 	record.has_pair = domain_has_pair(node->domain);
 	record.other_domains = proofs->other_domains;
 	record.is_hardware = token_is_hardware(node->token);
+	record.mark = mark_token_info(&info);
 	record.n_mechanisms = capabilities->count;
 
 	buf_reset(out);

@@ -3,6 +3,7 @@
 #include "common/base/pin/pin_input.h"
 #include "common/base/text/format.h"
 #include "common/cryptoki/uri/uri.h"
+#include "common/status/marks.h"
 #include "tools/setup/standalone/standalone_private.h"
 #include "tools/setup/standalone/token_options.h"
 #include <stdlib.h>
@@ -78,6 +79,7 @@ static void mark_token(struct given_token *token)
 	uint8_t hash[SHA256_SIZE];
 	sha256(parts, sizeof parts / sizeof *parts, hash);
 	snprintf(token->mark, sizeof token->mark, "%.32s", hex_format(hash, sizeof hash).text);
+	token->record_mark = mark_token_info(info);
 }
 
 static struct hsm_settings describe_probe(const struct setup *probe)

@@ -70,6 +70,9 @@ struct given_token {
 	 */
 	char mark[TOKEN_MARK_SIZE];
 
+	/* The mark that a node publishes for this token (TokenRecord.mark), or 0. */
+	int64_t record_mark;
+
 	/* True if the token is its node's HSM, and has lost all domain keys but their RSA pair. */
 	bool has_stray_pair;
 
@@ -129,6 +132,12 @@ struct standalone {
 
 	/* The user PIN for a slot that is still to be created, or NULL. */
 	struct secret *slot_pin;
+
+	/* The PIN of --slot-pin-file for a slot that exists already, or NULL. */
+	struct secret *claimed_pin;
+
+	/* The time by which all nodes of this run had started. */
+	int64_t node_started_ms;
 
 	/* The slot's label and serial, once standalone_set_up_slot has run. */
 	struct path slot_label, slot_serial;
@@ -343,7 +352,7 @@ enum err standalone_replace_token(struct standalone *server);
 /* Returns ERR_CONFIG if the server has grown into a cluster, or if --slot names another slot. */
 enum err standalone_check_cluster(struct standalone *server);
 
-/* Gets server->slot_pin if the slot is still to be created. */
+/* Gets server->slot_pin if the slot is still to be created, and otherwise server->claimed_pin. */
 enum err standalone_ask_slot_pin(struct standalone *server);
 
 /* Creates the slot, or finds it. */
@@ -368,7 +377,8 @@ char *standalone_format_key_uri(const char *token, const json_t *key);
 enum err standalone_offer_restored_keys(struct standalone *server);
 
 /* Offers the keys of --keys on all nodes, and attaches those that two HSMs have, or the only
- * one. The node of a given token also gets the offers of the other nodes. */
+ * one. A refusal withdraws the new offers that serve no key. The node of a given token also gets
+ * the offers of the other nodes. */
 enum err standalone_attach_keys(struct standalone *server);
 
 /* ---- backup.c: the folder of the backups of a server with new keys */
@@ -422,13 +432,25 @@ enum err standalone_choose_backup(struct standalone *server, const char *folder)
  * one's backups. */
 enum err standalone_check_successor(struct standalone *server);
 
+/* ---- predecessor.c: the server whose backup is restored, which may still run */
+
+/* Asks for the owner's word that the old server is dead, unless the restore would stop its changes.
+ */
+enum err standalone_check_predecessor(struct standalone *server);
+
+/* Waits until an old server that still runs has found the restore in a shared HSM. */
+enum err standalone_await_predecessor(struct standalone *server);
+
 /* ---- follower.c: the process that writes the backups */
 
 /* Starts `craton backup follow` unless it runs, and then waits for its first backup. */
 enum err standalone_start_follower(struct standalone *server);
 
+/* Forgets that the last backup of --stop has all keys. It comes before the nodes start. */
+enum err standalone_outdate_last_backup(struct standalone *server);
+
 /* Saves a last backup, and stops `craton backup follow`. Without --force it fails, and stops
- * nothing, if that backup fails. */
+ * nothing, if the latest keys may be in no backup. */
 enum err standalone_stop_follower(struct standalone *server);
 
 /* ---- trial.c: the test at the end, and the summary */
