@@ -101,7 +101,7 @@ spec:
       initContainers:
         - name: prepare
           image: &image localhost/craton:0.6.0
-          command: [craton-prepare-pod, --no-copying]
+          command: [craton-prepare-pod]
           env:
             - &pod-name {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
