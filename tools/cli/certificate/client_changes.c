@@ -235,10 +235,13 @@ static void undo_grants(struct admin *admin, const struct slot_choice *choice, c
                         enum err failure)
 {
 	for (size_t i = 0; failure != ERR_NOT_YET && i < choice->count; i++) {
+		if (!choice->may_be_changed[i])
+			continue;
+
 		const Craton__SlotInfo *slot = choice->granted[i];
 		enum rights before = slot_get_rights(slot, identity);
 		bool is_raise = before == RIGHTS_NONE || choice->rights > before;
-		if (!is_raise || !choice->may_be_changed[i])
+		if (!is_raise)
 			continue;
 
 		struct complaint cause;
