@@ -4,6 +4,7 @@
 #include "store/cluster/backup_mark.h"
 #include "store/object/destroyed_private.h"
 #include "store/parts.h"
+#include "store/slot/choices.h"
 #include "store/sql/schema.h"
 #include <stdio.h>
 
@@ -94,5 +95,7 @@ enum err apply_level(struct directory *directory, const struct bytes *text,
 
 	if (old_level < BACKUP_MARK_LEVEL)
 		err = backup_mark_begin(directory);
+	if (err == ERR_OK && old_level < SLOT_DEFAULTS_LEVEL && level >= SLOT_DEFAULTS_LEVEL)
+		err = slot_choices_note_gate(directory);
 	return err == ERR_OK ? grace_note_gate(directory, old_level) : err;
 }

@@ -23,7 +23,7 @@ store_records_deps = [audit_dep, backup_dep, events_pb_dep, naming_dep, sqlite_w
 store_records_lib = static_library('store-records',
   'cluster/backup_mark.c', 'cluster/certificate_events.c', 'cluster/certificates.c', 'cluster/era.c', 'object/grace.c', 'slot/guesses.c', 'level.c', 'cluster/member_events.c', 'cluster/members.c',
   'cluster/cluster_setting.c', 'cluster/renewals.c', 'object/resident.c', 'object/retention.c', 'setting_types.c', 'size.c',
-  'slot/ended_logins.c', 'slot/slot_access.c', 'read/master_keys.c', 'read/resident.c',
+  'slot/choices.c', 'slot/ended_logins.c', 'slot/slot_access.c', 'read/master_keys.c', 'read/resident.c',
   'cluster/domain_history.c', 'cluster/former_domains.c', 'cluster/replacement.c', 'cluster/superseded.c', 'slot/so_pin_reset.c',
   'audit/audit_event.c', 'audit/audit_objects.c', 'audit/audit_trail.c', 'read/audit_query.c',
   'read/brief.c', 'read/destroyed.c', 'read/find.c', 'read/find_keys.c', 'read/inventory.c',

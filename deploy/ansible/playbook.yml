@@ -101,8 +101,7 @@
           ansible.builtin.shell:
             cmd: >-
               IFS= read -r CRATON_PIN && IFS= read -r CRATON_SO_PIN && export CRATON_PIN CRATON_SO_PIN &&
-              exec craton slot create --json --if-missing --label {{ craton_slot | quote }} --allow none
-              --require-login yes --max-objects 10000 --max-bytes 64MiB --copying-mechanisms refuse
+              exec craton slot create --json --if-missing --label {{ craton_slot | quote }}
             stdin: "{{ craton_pin }}\n{{ craton_so_pin }}"
           register: slot
           changed_when: (slot.stdout | from_json).changed | default(false)

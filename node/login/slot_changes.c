@@ -1,20 +1,80 @@
 /* The administrators' requests that create, remove and configure virtual slots. */
 #include "common/base/log/log_text.h"
 #include "common/base/text/format.h"
+#include "common/messages/bytes.h"
+#include "common/wire/access_list.h"
 #include "node/login/login.h"
 #include "node/request/audit.h"
+#include "store/level.h"
 #include <stdio.h>
 #include <string.h>
 
+/* ---- The defaults of a new slot */
+
+/* The quota only stops a runaway client. Destroyed objects count during their grace period. */
+constexpr uint64_t DEFAULT_OBJECTS_MAX = 1'000'000;
+constexpr uint64_t DEFAULT_BYTES_MAX = UINT64_C(1) << 30;
+
+/* Returns the limits that the request gives, and the defaults for the others. It takes no word
+ * about software keys, because allowing those beside a second token may need approval. */
+static Craton__SlotSet choose_limits(const Craton__SlotCreate *body)
+{
+	Craton__SlotSet limits = CRATON__SLOT_SET__INIT;
+	const Craton__SlotSet given = body->limits ? *body->limits : limits;
+
+	limits.sets_objects_max = limits.sets_bytes_max = true;
+	limits.objects_max = given.sets_objects_max ? given.objects_max : DEFAULT_OBJECTS_MAX;
+	limits.bytes_max = given.sets_bytes_max ? given.bytes_max : DEFAULT_BYTES_MAX;
+
+	limits.sets_requires_login = true;
+	limits.requires_login = !given.sets_requires_login || given.requires_login;
+	limits.spares_session_objects = !given.sets_requires_login || given.spares_session_objects;
+
+	limits.sets_refuses_copying = true;
+	limits.refuses_copying = !given.sets_refuses_copying || given.refuses_copying;
+	return limits;
+}
+
+/* Sets *out to the new slot's access list, and returns its length. */
+static size_t choose_access(const Craton__SlotCreate *body, char ***out)
+{
+	static char none[] = ACCESS_LIST_NONE;
+	static char *closed[] = { none };
+	if (body->n_allowed || body->is_open) {
+		*out = body->allowed;
+		return body->n_allowed;
+	}
+
+	*out = closed;
+	return 1;
+}
+
+/* Gives its limits to a slot that was created below SLOT_DEFAULTS_LEVEL (store/slot/choices.h).
+ * `record` becomes that of this second event. */
+static CK_RV add_limits(struct context *context, struct request_record *record)
+{
+	Craton__SlotSet limits = choose_limits(context->request->slot_create);
+	Craton__EventSource source = CRATON__EVENT_SOURCE__INIT;
+	Craton__Event event = EVENT_OF(SLOT_SET, slot_set, &limits);
+	struct id key = change_key(0, &context->request->request_id, 1);
+
+	limits.slot = record->slot;
+	source.node = wire_text(context->node->config->name);
+	event.source = &source;
+
+	CK_RV rv = change_is_known(context, &key, record)
+	                   ? CKR_OK
+	                   : change_commit(context, &key, &event, context->deadline, record);
+	return rv == CKR_OK ? change_rv(record, CKR_SLOT_ID_INVALID) : rv;
+}
+
+/* ---- Requests */
+
 /* Replies with the id and the serial number of the slot that the request has created. */
-static CK_RV created_slot(struct context *context, const struct request_record *record)
+static CK_RV created_slot(struct context *context, struct request_record *record)
 {
 	struct slot_record slot;
 	CK_RV rv = change_rv(record, CKR_SLOT_ID_INVALID);
-	if (rv == CKR_OK)
-		/* Wait until every connected member has the slot, because an application that
-		 * learns of it may ask any of them. */
-		rv = change_spread(context, record);
 	if (rv != CKR_OK)
 		return rv;
 
@@ -23,6 +83,16 @@ static CK_RV created_slot(struct context *context, const struct request_record *
 		return err == ERR_NOT_FOUND
 		               ? CKR_SLOT_ID_INVALID
 		               : context_fail_err(context, err, "reading the new slot");
+
+	if (!slot.limits.choices)
+		rv = add_limits(context, record);
+
+	/* Wait until every connected member has the slot, because an application that learns of it
+	 * may ask any of them. */
+	if (rv == CKR_OK)
+		rv = change_spread(context, record);
+	if (rv != CKR_OK)
+		return rv;
 
 	Craton__SlotCreateReply *body = REPLY_BODY(context->reply, SLOT_CREATE, slot_create);
 	if (!body)
@@ -65,8 +135,11 @@ static CK_RV create_slot(struct context *context, const struct id *key)
 	change.serial = serial;
 	change.so_pin = &so;
 	change.user_pin = user.mac.len ? &user : NULL;
-	change.allowed = context->request->slot_create->allowed;
-	change.n_allowed = context->request->slot_create->n_allowed;
+	change.n_allowed = choose_access(context->request->slot_create, &change.allowed);
+
+	/* The limits need no Event.level, because they have no effect before the gate opens. */
+	Craton__SlotSet limits = choose_limits(context->request->slot_create);
+	change.limits = &limits;
 
 	/* A node with a second token serves keys that stay in their HSMs. A slot created there
 	 * refuses private and secret keys that the cluster would store itself. The log entry must
@@ -127,11 +200,12 @@ static const char *format_access(char text[LOG_TEXT_SIZE], char *const *names, s
 void audit_slot_create(struct audit *audit)
 {
 	const Craton__SlotCreate *body = audit->request->slot_create;
-	char slot[16] = "", allowed[LOG_TEXT_SIZE];
+	char slot[16] = "", allowed[LOG_TEXT_SIZE], **names;
+	size_t count = choose_access(body, &names);
 	if (audit->reply->body_case == CRATON__REPLY__BODY_SLOT_CREATE)
 		snprintf(slot, sizeof slot, "%u", audit->reply->slot_create->slot);
 	log_audit(audit, "create slot slot=%s label=\"%s\" allow=%s", slot, body->label,
-	          format_access(allowed, body->allowed, body->n_allowed));
+	          format_access(allowed, names, count));
 }
 
 CK_RV answer_slot_access(struct context *context)
@@ -214,6 +288,11 @@ void audit_slot_logout(struct audit *audit)
 CK_RV answer_slot_set(struct context *context)
 {
 	Craton__Event event = EVENT_OF(SLOT_SET, slot_set, context->request->slot_set);
+	if (event.slot_set->spares_session_objects &&
+	    directory_level(context->node->directory) < SLOT_DEFAULTS_LEVEL)
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		                    "a login for token objects alone needs the formats of this "
+		                    "release; run `craton cluster upgrade` first");
 
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
@@ -234,6 +313,7 @@ static const char *format_switch(bool is_set, bool is_on, const char *on, const 
 void audit_slot_set(struct audit *audit)
 {
 	const Craton__SlotSet *body = audit->request->slot_set;
+	const char *login = body->spares_session_objects ? "token-objects" : "yes";
 	char objects[24], bytes[24];
 	log_audit(audit,
 	          "change slot limits slot=%u label=\"%s\" max_objects=%s max_bytes=%s "
@@ -241,7 +321,7 @@ void audit_slot_set(struct audit *audit)
 	          audit->target->slot, audit->target->slot_label,
 	          format_limit(objects, body->sets_objects_max, body->objects_max),
 	          format_limit(bytes, body->sets_bytes_max, body->bytes_max),
-	          format_switch(body->sets_requires_login, body->requires_login, "yes", "no"),
+	          format_switch(body->sets_requires_login, body->requires_login, login, "no"),
 	          format_switch(body->sets_refuses_software_keys, body->refuses_software_keys,
 	                        "refuse", "allow"),
 	          format_switch(body->sets_refuses_copying, body->refuses_copying, "refuse",

@@ -92,6 +92,8 @@ static bool describe_slot(Craton__SlotInfo *info, const struct slot_record *slot
 	info->objects_max = slot->limits.objects_max;
 	info->bytes_max = slot->limits.bytes_max;
 	info->requires_login = slot->limits.requires_login;
+	info->spares_session_objects = slot->limits.spares_session_objects;
+	info->choices = slot->limits.choices;
 	info->refuses_software_keys = slot->limits.refuses_software_keys;
 	info->refuses_copying = slot->limits.refuses_copying;
 	info->objects = slot->usage.objects;

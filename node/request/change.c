@@ -163,6 +163,8 @@ static CK_RV commit_entry(struct context *context, const struct id *key, const s
 	struct request_source source;
 	if (context->asker.read_only)
 		return CKR_SESSION_READ_ONLY;
+	if (context->asker.lacks_login)
+		return CKR_USER_NOT_LOGGED_IN;
 
 	name_slot_client(context, &dated);
 	dated.since = context->since;
@@ -217,6 +219,10 @@ bool change_is_permitted(struct context *context)
 	enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
 	if (err == ERR_OK && !slot.limits.requires_login)
 		return true;
+	if (err == ERR_OK && slot.limits.spares_session_objects) {
+		context->asker.lacks_login = true;
+		return true;
+	}
 
 	if (err == ERR_OK)
 		context->reply->rv = CKR_USER_NOT_LOGGED_IN;

@@ -22,7 +22,8 @@ struct id change_object_id(struct context *context, uint8_t ordinal);
 
 /* Returns true if the client is logged in, or if the request's slot allows changes of objects
  * without a login. Otherwise puts the error into the reply, usually CKR_USER_NOT_LOGGED_IN, and
- * returns false. */
+ * returns false. If only token objects need the login, it sets context->asker.lacks_login, and
+ * leaves the refusal to node/rules. */
 bool change_is_permitted(struct context *context);
 
 /* Returns true, and fills `out`, if the directory has recorded an outcome under `key`, so that an

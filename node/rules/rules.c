@@ -31,6 +31,8 @@ CK_RV rules_may_write(const struct asker *asker, const struct attribute_list *ob
 {
 	if (asker->read_only && attribute_list_bool(object, CKA_TOKEN, false))
 		return CKR_SESSION_READ_ONLY;
+	if (asker->lacks_login && attribute_list_bool(object, CKA_TOKEN, false))
+		return CKR_USER_NOT_LOGGED_IN;
 	return rules_visible(asker, object) ? CKR_OK : CKR_USER_NOT_LOGGED_IN;
 }
 

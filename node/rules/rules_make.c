@@ -86,6 +86,8 @@ static CK_RV check_access(const struct asker *asker, const struct family *family
 	bool is_private = attribute_list_bool(wanted, CKA_PRIVATE, family_rule(family, CKA_PRIVATE)->preset == PRESET_TRUE);
 	if (asker->read_only && attribute_list_bool(wanted, CKA_TOKEN, false))
 		return CKR_SESSION_READ_ONLY;
+	if (asker->lacks_login && attribute_list_bool(wanted, CKA_TOKEN, false))
+		return CKR_USER_NOT_LOGGED_IN;
 	return is_private && asker->role != CRATON__ROLE__ROLE_USER ? CKR_USER_NOT_LOGGED_IN : CKR_OK;
 }
 

@@ -1,6 +1,7 @@
 /* Applies the events that replace and edit a slot's access list, and checks the rights that the
  * list gives to the client of an event. */
 #include "store/event.h"
+#include "store/slot/choices.h"
 #include "store/slot/ended_logins.h"
 #include "store/parts.h"
 #include "store/slot/slot_access.h"
@@ -26,7 +27,7 @@ bool slot_names_rights_early(const struct directory *directory, char *const *ent
 enum err slot_record_access_list(struct event_record *record, const char *action,
                                  char *const *names, size_t count)
 {
-	audit_detail_add(&record->detail, "allowed=%s", count ? "" : "all");
+	audit_detail_add(&record->detail, " allowed=%s", count ? "" : "all");
 	for (size_t i = 0; i < count; i++)
 		audit_detail_add(&record->detail, "%s%s", i ? "," : "", names[i]);
 	return audit_record_slot(record, action);
@@ -44,6 +45,9 @@ static enum err store_access(struct directory *directory, struct slot_record *sl
 	bool ends_all = directory->level >= LOGINS_LEVEL && directory->level < ACCESS_LOSS_LEVEL;
 	if (is_replaced && ends_all && slot_access_drops_name(change->before, change->after))
 		slot_end_logins(directory, slot);
+	if (is_replaced)
+		slot_limits_note_choice(directory, CRATON__SLOT_CHOICE__CHOSEN_ACCESS,
+		                        &slot->limits);
 
 	enum err err = ended_logins_note_list(directory, slot->slot, change, index);
 	return err == ERR_OK ? table_slot_change(directory, slot, change->after) : err;

@@ -1,7 +1,9 @@
 /* A slot's quota and its other limits: counting the slot's objects and bytes, and applying the
  * event that sets the limits. */
+#include "store/apply/quota.h"
 #include "store/event.h"
 #include "store/object/destroyed_private.h"
+#include "store/slot/choices.h"
 
 bool quota_is_set(const struct slot_limits *limits)
 {
@@ -122,20 +124,12 @@ static enum err apply_slot_set(struct directory *directory, const Craton__Event 
 		return err;
 
 	bool was_counted = quota_is_set(&slot.limits);
-	if (change->sets_objects_max)
-		slot.limits.objects_max = change->objects_max;
-	if (change->sets_bytes_max)
-		slot.limits.bytes_max = change->bytes_max;
-	if (change->sets_requires_login)
-		slot.limits.requires_login = change->requires_login;
+	slot_limits_change(directory, change, &slot.limits);
 
-	/* Ignore each of the next two fields until the cluster has reached the format level that
-	 * introduced it. Before then, some nodes may run a release that does not know the field,
-	 * and all nodes must apply the event alike. */
-	if (change->sets_refuses_software_keys && directory->level >= RESIDENT_LEVEL)
-		slot.limits.refuses_software_keys = change->refuses_software_keys;
-	if (change->sets_refuses_copying && directory->level >= COPYING_LEVEL)
-		slot.limits.refuses_copying = change->refuses_copying;
+	/* The version gate has opened between a slot's creation and its limits. */
+	if (event->source && !*event->source->client)
+		slot_limits_note_choice(directory, CRATON__SLOT_CHOICE__CHOSEN_ACCESS,
+		                        &slot.limits);
 
 	/* A slot's usage is counted only while it has a quota. So count it when a quota is first
 	 * set, and clear it when the quota is removed. */
@@ -147,23 +141,35 @@ static enum err apply_slot_set(struct directory *directory, const Craton__Event 
 	return table_slot_change(directory, &slot, NULL);
 }
 
-static enum err record_limits(struct event_record *record, const Craton__Event *event)
+static const char *name_login(const struct directory *directory, const Craton__SlotSet *change)
 {
-	const Craton__SlotSet *change = event->slot_set;
+	if (!change->requires_login)
+		return "no";
+	if (change->spares_session_objects && directory->level >= SLOT_DEFAULTS_LEVEL)
+		return "token-objects";
+	return "yes";
+}
+
+void audit_describe_limits(struct event_record *record, const Craton__SlotSet *change)
+{
 	if (change->sets_objects_max)
 		audit_detail_add(&record->detail, " objects-max=%" PRIu64, change->objects_max);
 	if (change->sets_bytes_max)
 		audit_detail_add(&record->detail, " bytes-max=%" PRIu64, change->bytes_max);
 	if (change->sets_requires_login)
 		audit_detail_add(&record->detail, " requires-login=%s",
-		                 change->requires_login ? "yes" : "no");
+		                 name_login(record->directory, change));
 	if (change->sets_refuses_software_keys && record->directory->level >= RESIDENT_LEVEL)
 		audit_detail_add(&record->detail, " software-keys=%s",
 		                 change->refuses_software_keys ? "refuse" : "allow");
 	if (change->sets_refuses_copying && record->directory->level >= COPYING_LEVEL)
 		audit_detail_add(&record->detail, " copying-mechanisms=%s",
 		                 change->refuses_copying ? "refuse" : "allow");
+}
 
+static enum err record_limits(struct event_record *record, const Craton__Event *event)
+{
+	audit_describe_limits(record, event->slot_set);
 	return audit_record_slot(record, "slot.set");
 }
 

@@ -1,8 +1,10 @@
 /* Applies the events that create, remove and initialise slots, and that change their PINs. */
 #include "store/audit/audit_trail.h"
 #include "store/apply/holdings.h"
+#include "store/apply/quota.h"
 #include "store/event.h"
 #include "store/object/destroyed_private.h"
+#include "store/slot/choices.h"
 #include "store/slot/ended_logins.h"
 #include "store/object/resident_private.h"
 #include "store/slot/slot_access.h"
@@ -84,6 +86,11 @@ static enum err add_slot(struct directory *directory, const struct slot_record *
 	return err;
 }
 
+static bool has_limits(const struct directory *directory, const Craton__SlotCreated *change)
+{
+	return change->limits && directory->level >= SLOT_DEFAULTS_LEVEL;
+}
+
 /* Creates a slot with a new id. An id is never used twice, because a removed slot keeps its row in
  * the table. */
 static enum err apply_slot_created(struct directory *directory, const Craton__Event *event,
@@ -108,6 +115,12 @@ static enum err apply_slot_created(struct directory *directory, const Craton__Ev
 
 	if (change->refuses_software_keys && directory->level >= RESIDENT_LEVEL)
 		slot.limits.refuses_software_keys = true;
+	if (has_limits(directory, change)) {
+		slot_limits_change(directory, change->limits, &slot.limits);
+		slot_limits_note_choice(directory, CRATON__SLOT_CHOICE__CHOSEN_ACCESS,
+		                        &slot.limits);
+	}
+
 	snprintf(slot.label, sizeof slot.label, "%s", change->label);
 	snprintf(slot.serial, sizeof slot.serial, "%s", change->serial);
 	set_pin(&slot.so, change->so_pin);
@@ -119,6 +132,8 @@ static enum err apply_slot_created(struct directory *directory, const Craton__Ev
 
 static enum err record_creation(struct event_record *record, const Craton__Event *event)
 {
+	if (has_limits(record->directory, event->slot_created))
+		audit_describe_limits(record, event->slot_created->limits);
 	return slot_record_access_list(record, "slot.create", event->slot_created->allowed,
 	                               event->slot_created->n_allowed);
 }

@@ -5,6 +5,7 @@
 #include "store/object/destroyed_private.h"
 #include "store/parts.h"
 #include "store/object/resident_private.h"
+#include "store/slot/choices.h"
 #include "store/slot/slot_access.h"
 #include "store/slot/so_pin_reset.h"
 #include <stdio.h>
@@ -156,13 +157,19 @@ enum err act_describe_limits(const struct act_description *description)
 	if (err != ERR_OK)
 		return err;
 
-	bool drops_login = slot.limits.requires_login && set->sets_requires_login &&
-	                   !set->requires_login;
+	struct slot_limits after = slot.limits;
+	slot_limits_change(description->directory, set, &after);
+
+	bool spares_sessions = after.spares_session_objects && !slot.limits.spares_session_objects;
+	bool drops_login = slot.limits.requires_login && (!after.requires_login || spares_sessions);
 	bool allows_software = slot.limits.refuses_software_keys &&
 	                       set->sets_refuses_software_keys && !set->refuses_software_keys;
 	bool allows_copying = slot.limits.refuses_copying && set->sets_refuses_copying &&
 	                      !set->refuses_copying;
-	if (drops_login)
+	if (drops_login && spares_sessions)
+		err = add_slot(description, "let clients without a login change session objects of",
+		               set->slot);
+	else if (drops_login)
 		err = add_slot(description, "let clients without a login change objects of",
 		               set->slot);
 	else if (allows_software)

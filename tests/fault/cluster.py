@@ -197,7 +197,8 @@ class Cluster(DevCluster):
             node.start()
         self.settle()
         secrets = {name: self.environment[name] for name in ("CRATON_PIN", "CRATON_SO_PIN")}
-        run([self.craton, "-c", self.conf_of_all(), "slot", "create", "--label", "craton"], env={**os.environ, **secrets})
+        limits = ["--allow", "everyone", "--require-login", "no"]  # for the greedy client, which has no PIN
+        run([self.craton, "-c", self.conf_of_all(), "slot", "create", "--label", "craton", *limits], env={**os.environ, **secrets})
 
     def set(self, name, value):
         """A setting of the cluster."""

@@ -109,7 +109,7 @@ class Owner:
                 token.put(key)
 
         self.cluster.await_room()
-        self.administer("slot", "create", "--label", label)
+        self.administer("slot", "create", "--label", label, "--allow", "everyone")
         self.attach([key], label)
         self.use_through_each([key], label)
         return key

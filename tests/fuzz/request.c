@@ -51,6 +51,7 @@ static void make_slot(void)
 	Craton__SlotCreate body = CRATON__SLOT_CREATE__INIT;
 	Craton__Request request = CRATON__REQUEST__INIT;
 	body.label = (char *)(uintptr_t)"fuzz";
+	body.is_open = true;
 	body.so_pin = bytes(SO_PIN);
 	body.user_pin = bytes(USER_PIN);
 	request.body_case = CRATON__REQUEST__BODY_SLOT_CREATE;

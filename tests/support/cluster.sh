@@ -36,6 +36,8 @@ start_cluster() { # start_cluster NODES [craton dev start's options]
 	[ ! -d "$cluster/w" ] || count=$((count + 1))
 	until_true "the cluster has the records of its members" has_member_records "$count"
 }
+# lift_slot_limits: the slot `craton` then has only the standard's rules, so public token objects need no login.
+lift_slot_limits() { must_run admin slot set craton --require-login no --copying-mechanisms allow --max-objects none --max-bytes none; }
 # Nodes serve before that, and a record needs a majority.
 has_member_records() { [ "$(admin member list --json 2>/dev/null | grep -o '"client_address":"[^"]' | wc -l)" = "$1" ]; }
 status() { admin status "$@"; }

@@ -135,24 +135,24 @@ const struct option_text command_option_texts[] = {
 	    "The nodes' status and latest events need an administrator's rights. It lists what " \
 	    "it could not include.") \
 	ROW(slot_create_run, CURRENT_VIEW, "slot create", NULL, \
-	    "allow conf copying-mechanisms if-missing label max-bytes max-objects pin-file " \
+	    "allow conf copying-mechanisms force if-missing label max-bytes max-objects pin-file " \
 	    "require-login so-pin-file software-keys", \
 	    "create a virtual slot", \
-	    "Prints the slot's id and serial number. Without --allow every client of the cluster " \
-	    "may use the slot.\n" \
+	    "Prints the slot's id and serial number. The slot admits no client until " \
+	    "--allow or `craton client add` names one.\n" \
 	    "The PINs come from the files, from $CRATON_PIN and $CRATON_SO_PIN, or from the " \
 	    "terminal, as does a missing label.\n" \
-	    "On a terminal it offers to require a login and to set a quota, unless the options " \
-	    "decide that.\n" \
-	    "If the command is interrupted, run it again: it makes no second slot.") \
+	    "It gets a quota of 1000000 objects and 1 GiB, requires a login to change token " \
+	    "objects, and refuses the copying mechanisms.\n" \
+	    "A repeated command makes no second slot; only --force gives two slots one label.") \
 	ROW(slot_list_run, ANY_VIEW, "slot list", NULL, "conf", \
 	    "list the virtual slots, the clients that may use them, and their rights", NULL) \
 	ROW(slot_access_run, CURRENT_VIEW, "slot access", "SLOT", "add allow conf remove yes", \
 	    "change which clients may use SLOT (an id or a label), and their rights", \
 	    "--add and --remove leave the other clients as they are. --allow replaces the whole " \
 	    "list.\n" \
-	    "Shows who gains and who loses. On a terminal it asks about an unknown name, and " \
-	    "about a connected client that loses.\n" \
+	    "Shows who gains and who loses. It asks before a connected client loses, and " \
+	    "before it removes an unknown name.\n" \
 	    "Only the logins of clients that lose access end.\n" \
 	    "A name without =all, =use or =sign keeps its present rights; a new one gets all.") \
 	ROW(slot_set_run, CURRENT_VIEW, "slot set", "SLOT", \
@@ -414,11 +414,13 @@ const struct option_text command_option_texts[] = {
 	    "erase all destroyed keys and removed slots before their grace period ends", \
 	    "A shortened keep-destroyed takes effect at once. Only for root on a node. Asks for " \
 	    "confirmation on the terminal.") \
-	ROW(cluster_upgrade_run, CURRENT_VIEW, "cluster upgrade", NULL, "conf", \
+	ROW(cluster_upgrade_run, CURRENT_VIEW, "cluster upgrade", NULL, "conf yes", \
 	    "enable the new data formats after all nodes were upgraded", \
 	    "Afterwards no node can be downgraded. Without this command the formats are enabled " \
 	    "a day after the last " \
-	    "node's upgrade. `craton status` shows each node's version.") \
+	    "node's upgrade. `craton status` shows each node's version.\n" \
+	    "It then offers the protections that can make an application fail. --yes sets all " \
+	    "but access lists.") \
 	ROW(cluster_choose_run, CURRENT_VIEW, "cluster choose", "MECHANISM NODE", "conf force", \
 	    "decide that the slot gives the results of NODE's token for MECHANISM (a name, a " \
 	    "number, or all)", \

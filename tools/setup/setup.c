@@ -398,7 +398,7 @@ static void print_next_steps(const struct setup *setup)
 	       "--address HOST\n",
 	       craton.text);
 	printf("To create a slot, and the files for an application's host:\n    %s slot create "
-	       "--label LABEL --allow none\n",
+	       "--label LABEL\n",
 	       craton.text);
 	printf("    %s client add NAME --slot LABEL --rights sign --output NAME.tar    # or use, "
 	       "or all\n",

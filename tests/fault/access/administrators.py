@@ -153,7 +153,7 @@ class Act:
         self.voters = dice.sample([name for name in APPROVERS if name != self.asker], administrators.required - (self.asker in APPROVERS))
         self.ids = {}  # the act that waits for each administrator who has asked
         self.words = {
-            ACCESS: ["slot", "access", slot, "--allow", GRANTED],
+            ACCESS: ["slot", "access", slot, "--allow", GRANTED, "--yes"],
             PIN: ["slot", "pin", slot, "--reset"],
             REMOVAL: ["slot", "remove", slot, "--yes"],
         }[kind]

@@ -57,7 +57,7 @@ user() { tool --login --pin env:PIN "$@"; }
 restrict_to() {
 	local craton=$CRATON_BUILD/craton conf=$CRATON_CLUSTER/certificates/client-$1.conf
 	[ -e "$conf" ] || "$craton" dev client "$1" --dir "$CRATON_CLUSTER"
-	"$craton" -c "$CRATON_CLUSTER/admin.conf" slot access "$TOKEN" --allow client:app,client:use=use,client:sign=sign
+	"$craton" -c "$CRATON_CLUSTER/admin.conf" slot access "$TOKEN" --allow client:app,client:use=use,client:sign=sign --yes
 	"$craton" -c "$CRATON_CLUSTER/admin.conf" slot set "$TOKEN" --require-login yes
 	export CRATON_CONF=$conf
 	grep -F "with the rights \`$1\`" <("$craton" doctor -c "$conf")

@@ -49,6 +49,8 @@ def run_start(w):
 def run_slots(w):
     w.succeed(f"craton slot create --label second --allow client:web,user:root {PINS} {ADMIN}")
     w.succeed(f"craton slot create --label second {ADMIN}", "the label is in use", env={"CRATON_PIN": "12345678", "CRATON_SO_PIN": "87654321"})
+    if not w.is_reference:
+        w.prepare(f"craton slot create --label second --force {PINS} {ADMIN}")
     w.fail(f"craton slot create {PINS} {ADMIN}")
     w.fail(f"craton slot create --label third {ADMIN}", "no PINs")
     w.fail(f"craton slot create --label {'x' * 33} {PINS} {ADMIN}")

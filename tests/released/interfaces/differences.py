@@ -7,6 +7,8 @@ Difference = collections.namedtuple("Difference", "case before now notice reason
 OLD_TICKETS = "No cluster accepts the logins of 0.1.0 any more, so nothing is left to end or to report."
 
 DIFFERENCES = [
+    Difference(r"craton slot create .* \(the label is in use\)", "exits with 0", "exits with 1", "`slot create --force`",
+               "An application that finds its slot by label cannot tell two such slots apart."),
     Difference(r"cratond.conf \[token\] check_results", 'has the default "no"', 'has the default "yes"', "set `check_results = no` under `[token]`",
                "A wrong result of a token must not reach an application. A written value means what it meant."),
     Difference("craton cluster end-old-logins (--help|--json .*)", "exits with 0", "exits with 2", "end-old-logins", OLD_TICKETS),

@@ -10,4 +10,4 @@ client_fact() {
 print(*[eval(sys.argv[2]) for c in json.load(sys.stdin)["clients"] if c["name"] == sys.argv[1]])' "$@"
 }
 has_client_fact() { [ "$(client_fact "$1" "$2")" = "$3" ]; }
-access_list() { admin slot list | awk -v label="$1" '$2 == label { print $NF }'; }
+access_list() { admin slot list | awk -v label="$1" 'NR == 1 { column = index($0, "ACCESS") } $2 == label { $0 = substr($0, column); print $1 }'; }

@@ -30,7 +30,7 @@ start_on_standin() { # start_on_standin PROFILE
 	give_token a "$1"
 	must_run "$cratond" -c "$cluster/a/cratond.conf" domain create --level user
 	start_node a
-	must_run "$craton" slot create --label craton
+	must_run "$craton" slot create --label craton --allow everyone
 	until_true "the cluster has the record of its member" has_member_records 1
 }
 

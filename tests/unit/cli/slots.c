@@ -16,7 +16,10 @@ static void a_list_is_names_with_commas(void)
 	CU_ASSERT_STRING_EQUAL(who.names[1], "user:bob");
 	free(who.copy);
 	CU_ASSERT_EQUAL(who_parse("everyone", &who, &complaint), ERR_OK);
-	CU_ASSERT(who.count == 0 && !who.copy);
+	CU_ASSERT(who.count == 0 && !who.copy && who.is_open);
+	CU_ASSERT_EQUAL(who_parse(NULL, &who, &complaint), ERR_OK);
+	CU_ASSERT_STRING_EQUAL(who.names[0], ACCESS_LIST_NONE);
+	free(who.copy);
 	CU_ASSERT_EQUAL(who_parse("", &who, &complaint), ERR_OK);
 	CU_ASSERT_EQUAL(who.count, 1); /* an empty name, which the node refuses: nothing is opened to all by mistake */
 	free(who.copy);
@@ -109,7 +112,7 @@ static void wrong_limits_are_refused(void)
 	runner_check("slot set ca", 1, "nothing to set");
 	runner_check("slot set ca --max-objects 0", 1, "--max-objects: write a number");
 	runner_check("slot set ca --max-bytes much", 1, "--max-bytes: write a size");
-	runner_check("slot set ca --require-login true", 1, "write yes or no");
+	runner_check("slot set ca --require-login true", 1, "write token-objects, yes or no");
 	runner_check("slot set ca --max-objects none --max-bytes 1MiB --require-login no", 0, "");
 }
 

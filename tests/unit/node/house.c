@@ -317,6 +317,12 @@ uint32_t talk_create_slot(struct talk *talk, const char *label)
 	char copy[64];
 	snprintf(copy, sizeof copy, "%s", label);
 	body.label = copy;
+	/* The slot is open and has no limits, so that only the standard's rules apply. */
+	Craton__SlotSet limits = CRATON__SLOT_SET__INIT;
+	limits.sets_objects_max = limits.sets_bytes_max = true;
+	limits.sets_requires_login = limits.sets_refuses_copying = true;
+	body.limits = &limits;
+	body.is_open = true;
 	body.so_pin = (ProtobufCBinaryData){ strlen(SO_PIN), (uint8_t *)SO_PIN };
 	body.user_pin = (ProtobufCBinaryData){ strlen(USER_PIN), (uint8_t *)USER_PIN };
 	request.body_case = CRATON__REQUEST__BODY_SLOT_CREATE;

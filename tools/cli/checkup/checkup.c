@@ -1,6 +1,7 @@
 /* The list of checks, and the findings of `craton status` that belong to each. */
 #include "common/base/array.h"
 #include "tools/cli/checkup/checkup_private.h"
+#include "tools/cli/checkup/undecided.h"
 #include <stdarg.h>
 #include <string.h>
 
@@ -20,6 +21,19 @@ void checkup_add_line(struct checkup *checkup, enum checkup_level level, const c
 	checkup->line_count++;
 	checkup->visit(checkup->context,
 	               &(struct checkup_line){ checkup->check, level, text, remedy });
+}
+
+static void add_undecided_line(void *context, const struct undecided *item)
+{
+	struct checkup *checkup = context;
+	if (strcmp(item->check, checkup->check) == 0)
+		checkup_add_line(checkup, CHECKUP_ERROR, item->remedy.text, "%s", item->text.text);
+}
+
+void checkup_add_undecided(struct checkup *checkup)
+{
+	undecided_list(checkup->view->facts, checkup->facts->slots, checkup->view->is_standalone,
+	               add_undecided_line, checkup);
 }
 
 bool checkup_is_member(const struct view_member *member)

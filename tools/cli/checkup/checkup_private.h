@@ -27,6 +27,10 @@ void checkup_add_line(struct checkup *checkup, enum checkup_level level, const c
 #define CHECKUP_PASS(checkup, ...) \
 	((checkup)->line_count ? (void)0 : checkup_add_line(checkup, CHECKUP_OK, "", __VA_ARGS__))
 
+/* Adds an error for each protection of the running check that waits for the owner's decision
+ * (undecided.h). */
+void checkup_add_undecided(struct checkup *checkup);
+
 /* Returns false for an entry of the settings that is not, or no longer, a member of this cluster.
  */
 bool checkup_is_member(const struct view_member *member);

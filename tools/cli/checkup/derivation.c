@@ -1,5 +1,5 @@
 /* The check whether applications can read keys by deriving from them (node/rules/derivation.h).
- * It only warns, because applications may need such derivations. */
+ * Once the owner has allowed such derivations, it only warns. */
 #include "tools/cli/checkup/checkup_private.h"
 #include <inttypes.h>
 
@@ -19,11 +19,24 @@ static void report_slot(struct checkup *checkup, const Craton__SlotInfo *slot)
 	                 slot->exposed_keys == 1 ? "" : "s");
 }
 
+static bool do_all_slots_refuse(const Craton__SlotListReply *slots)
+{
+	for (size_t i = 0; i < slots->n_list; i++)
+		if (!slots->list[i]->refuses_copying)
+			return false;
+	return true;
+}
+
 void checkup_check_derivation(struct checkup *checkup)
 {
 	const Craton__SlotListReply *slots = checkup->facts->slots;
 	if (slots && slots->copying == CRATON__COPYING_OFFER__COPYING_ABSENT) {
 		CHECKUP_PASS(checkup, "no member offers a mechanism that copies keys");
+		return;
+	}
+	if (slots && do_all_slots_refuse(slots)) {
+		CHECKUP_PASS(checkup,
+		             "the nodes refuse the copying mechanisms for all closed keys");
 		return;
 	}
 
@@ -34,15 +47,10 @@ void checkup_check_derivation(struct checkup *checkup)
 		return;
 	}
 
-	const char *limit = "";
-	for (size_t i = 0; i < slots->n_list; i++) {
+	checkup_add_undecided(checkup);
+	for (size_t i = 0; i < slots->n_list; i++)
 		if (slots->list[i]->exposed_keys)
 			report_slot(checkup, slots->list[i]);
-		if (!slots->list[i]->refuses_copying)
-			limit = ". Session keys were not checked: one that gained CKA_DERIVE "
-				"before an upgrade may be readable; see \"Deriving keys\" in "
-				"objects.md";
-	}
-	CHECKUP_PASS(checkup,
-	             "the nodes refuse the copying mechanisms for all stored closed keys%s", limit);
+	CHECKUP_PASS(checkup, "no stored closed key can be read with a copying mechanism. Session "
+	                      "keys were not checked, in the slots that allow these mechanisms");
 }

@@ -165,11 +165,15 @@ void checkup_check_grace(struct checkup *checkup)
 	if ((!grace || !grace->period_ms) && pass_if_nothing_is_stored(checkup))
 		return;
 
-	if (!grace || !grace->period_ms)
-		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_GRACE,
+	checkup_add_undecided(checkup);
+	if (checkup->line_count || !grace)
+		return;
+
+	if (!grace->period_ms)
+		checkup_add_line(checkup, CHECKUP_WARNING, ADVICE_GRACE,
 		                 "keep-destroyed is off, so a destroyed key cannot be undeleted");
 	else if (grace->next_period_at_ms && !grace->next_period_ms)
-		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_GRACE,
+		checkup_add_line(checkup, CHECKUP_WARNING, ADVICE_GRACE,
 		                 "keep-destroyed will be off from %s",
 		                 status_format_time(grace->next_period_at_ms).text);
 	else
@@ -179,7 +183,6 @@ void checkup_check_grace(struct checkup *checkup)
 
 /* ---- safeguards against misuse */
 
-/* The command names the slot by its id, because a label can be any text. */
 void checkup_check_slots(struct checkup *checkup)
 {
 	const Craton__SlotListReply *slots = checkup->facts->slots;
@@ -189,46 +192,30 @@ void checkup_check_slots(struct checkup *checkup)
 		return;
 	}
 
-	for (size_t i = 0; i < slots->n_list; i++) {
-		const Craton__SlotInfo *slot = slots->list[i];
-		if (slot->n_allowed)
-			continue;
+	checkup_add_undecided(checkup);
+	if (checkup->line_count)
+		return;
 
-		char remedy[200];
-		const char *names = checkup->view->is_standalone ? "user:NAME,user:OTHER"
-		                                                 : "client:NAME,client:OTHER";
-		snprintf(remedy, sizeof remedy,
-		         "run `craton slot access %u --allow %s`, naming all its clients; `craton "
-		         "client list` shows them",
-		         slot->slot, names);
-		checkup_add_line(checkup, CHECKUP_ERROR, remedy,
-		                 "slot %u (%s) is open to every client, with all rights",
-		                 slot->slot, slot->label);
-	}
+	for (size_t i = 0; i < slots->n_list; i++)
+		if (!slots->list[i]->n_allowed)
+			checkup_add_line(checkup, CHECKUP_OK, "",
+			                 "slot %u (%s) is open to every client, as was chosen",
+			                 slots->list[i]->slot, slots->list[i]->label);
 	CHECKUP_PASS(checkup, "no slot is open to every client");
 }
 
-static void check_slot_limits(struct checkup *checkup, const Craton__SlotInfo *slot)
+/* Only a slot from an earlier release can lack a quota without a choice. */
+static void check_quota(struct checkup *checkup, const Craton__SlotInfo *slot)
 {
-	if (!slot->objects_max && !slot->bytes_max) {
-		struct path remedy = path_format("run `craton slot set %u --max-objects 10000`",
-		                                 slot->slot);
-		checkup_add_line(checkup, CHECKUP_WARNING, remedy.text,
-		                 "slot %u (%s) has no quota, so one application can fill the disks",
-		                 slot->slot, slot->label);
-	}
+	if (slot->objects_max || slot->bytes_max ||
+	    slot->choices & CRATON__SLOT_CHOICE__CHOSEN_QUOTA)
+		return;
 
-	if (!slot->requires_login) {
-		struct path remedy = path_format("run `craton slot set %u --require-login yes`, "
-		                                 "unless an application stores "
-		                                 "public objects before it logs in",
-		                                 slot->slot);
-		checkup_add_line(
-			checkup, CHECKUP_WARNING, remedy.text,
-			"slot %u (%s) requires no login, so its clients can create and destroy "
-			"public objects without the PIN",
-			slot->slot, slot->label);
-	}
+	struct path remedy = path_format(
+		"run `craton slot set %u --max-objects 1000000 --max-bytes 1GiB`", slot->slot);
+	checkup_add_line(checkup, CHECKUP_WARNING, remedy.text,
+	                 "slot %u (%s) has no quota, so one application can fill the disks",
+	                 slot->slot, slot->label);
 }
 
 void checkup_check_limits(struct checkup *checkup)
@@ -239,9 +226,11 @@ void checkup_check_limits(struct checkup *checkup)
 		                 "the limits of the slots could not be read");
 	else
 		for (size_t i = 0; i < slots->n_list; i++)
-			check_slot_limits(checkup, slots->list[i]);
+			check_quota(checkup, slots->list[i]);
 
-	CHECKUP_PASS(checkup, "each slot has a quota, and requires a login for changes");
+	checkup_add_undecided(checkup);
+	CHECKUP_PASS(checkup,
+	             "each slot has a quota and requires a login, unless the opposite was chosen");
 }
 
 static void check_votes(struct checkup *checkup, const Craton__Approvals *approvals)
@@ -284,11 +273,15 @@ void checkup_check_approvers(struct checkup *checkup)
 	else if (!approvals->required && checkup->view->is_standalone)
 		CHECKUP_PASS(checkup,
 		             "approvals are off, and root on this host can make any change");
+	else if (!approvals->required && !approvals->n_approvers)
+		CHECKUP_PASS(checkup,
+		             "approvals are not set up, so one administrator alone can make any "
+		             "change; with several administrators, see \"Approvals\" in access.md");
 	else if (!approvals->required)
 		checkup_add_line(
 			checkup, CHECKUP_WARNING,
 			"run " ADVICE_APPROVER
-			" for three administrators, then `craton cluster set approvals 2`",
+			" until there are three, then `craton cluster set approvals 2`",
 			"approvals are off, so one administrator alone can make any change");
 	else
 		check_votes(checkup, approvals);

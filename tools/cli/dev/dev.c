@@ -77,10 +77,12 @@ static enum err make_slot(const struct dev *dev, struct complaint *complaint)
 		err = pin_input_read(&(struct pin_input){ .file = dev_path(dev, NULL, "slot.pin") },
 		                     &pin, complaint);
 	if (err == ERR_OK)
-		err = slot_create(
-			&admin,
-			&(struct new_slot){ .label = DEV_SLOT_LABEL, .so_pin = so_pin, .pin = pin },
-			NULL, complaint);
+		err = slot_create(&admin,
+		                  &(struct new_slot){ .label = DEV_SLOT_LABEL,
+		                                      .so_pin = so_pin,
+		                                      .pin = pin,
+		                                      .who.is_open = true },
+		                  NULL, complaint);
 	secret_destroy(pin);
 	secret_destroy(so_pin);
 	admin_close(&admin);

@@ -65,12 +65,34 @@ static enum err check_list_unchanged(const struct access_task *task, struct comp
 	return err;
 }
 
+/* A script may take access away from the clients that it names, or from all, because that is the
+ * answer to a theft. It needs --yes where the change may not be what it means. */
+static enum err judge_for_script(const struct access_task *task, struct access_doubts doubts,
+                                 struct complaint *complaint)
+{
+	const struct access_entries *list = &task->request.added;
+	bool closes = list->count == 1 && strcmp(list->list[0], ACCESS_LIST_NONE) == 0;
+
+	if (doubts.removes_unknown)
+		return complain(complaint, ERR_REFUSED,
+		                "--remove names an unknown client, so nothing was changed; correct "
+		                "the name, or add --yes");
+	if (doubts.shuts_out_client && task->request.replaces && !closes)
+		return complain(
+			complaint, ERR_REFUSED,
+			"the new list lacks a connected client, so nothing was changed; add "
+			"that client, or --yes to shut it out");
+	return ERR_OK;
+}
+
 static enum err confirm_change(const struct access_task *task, struct complaint *complaint)
 {
-	bool needs_answer = access_review_plan(task->admin, task->slots, task->slot, &task->plan);
-
-	if (!needs_answer || task->options->yes || !isatty(STDIN_FILENO))
+	struct access_doubts doubts = access_review_plan(task->admin, task->slots, task->slot,
+	                                                 &task->plan);
+	if (task->options->yes || !(doubts.stops_client || doubts.removes_unknown))
 		return ERR_OK;
+	if (!isatty(STDIN_FILENO))
+		return judge_for_script(task, doubts, complaint);
 
 	enum err err = prompt_yes("Change the access? (yes/no)", complaint);
 	if (err == ERR_OK && task->request.replaces)
@@ -129,8 +151,8 @@ static enum err change_access(struct access_task *task, struct complaint *compla
 	return ERR_OK;
 }
 
-ADMIN_COMMAND(slot_access_run)(struct admin *admin, const struct options *options,
-                               struct complaint *complaint)
+enum err slot_change_access(struct admin *admin, const struct options *options,
+                            struct complaint *complaint)
 {
 	struct access_task task = { .admin = admin, .options = options };
 	Craton__Reply *reply = NULL;
@@ -145,4 +167,10 @@ ADMIN_COMMAND(slot_access_run)(struct admin *admin, const struct options *option
 	err = task.slot ? change_access(&task, complaint) : ERR_NOT_FOUND;
 	reply_free(reply);
 	return err;
+}
+
+ADMIN_COMMAND(slot_access_run)(struct admin *admin, const struct options *options,
+                               struct complaint *complaint)
+{
+	return slot_change_access(admin, options, complaint);
 }

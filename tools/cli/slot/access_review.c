@@ -16,6 +16,8 @@ struct access_review {
 
 	/* True if a member cannot tell which local users are connected. */
 	bool lacks_users;
+
+	struct access_doubts doubts;
 };
 
 /* ---- the effects */
@@ -128,10 +130,9 @@ static const char *find_doubt(const struct access_review *review,
 	return NULL;
 }
 
-static bool warn_of_unknown(const struct access_review *review)
+static void warn_of_unknown(struct access_review *review)
 {
 	json_t *list = json_result_list("unknown");
-	bool has_warned = false;
 
 	for (size_t i = 0; i < review->plan->count; i++) {
 		const struct access_effect *effect = &review->plan->effects[i];
@@ -142,15 +143,21 @@ static bool warn_of_unknown(const struct access_review *review)
 		fprintf(stderr, "craton: warning: %s %s; check the spelling\n", effect->name,
 		        doubt);
 		json_append(list, json_from_text(effect->name));
-		has_warned = true;
+		if (effect->after == RIGHTS_NONE && !json_object_get(review->names, effect->name))
+			review->doubts.removes_unknown = true;
 	}
-	return has_warned;
 }
 
-static bool warn_of_connected(const struct access_review *review)
+static void note_loss(struct access_review *review, const struct access_effect *effect)
+{
+	review->doubts.stops_client = true;
+	if (effect->after == RIGHTS_NONE)
+		review->doubts.shuts_out_client = true;
+}
+
+static void warn_of_connected(struct access_review *review)
 {
 	json_t *list = json_result_list("connected");
-	bool has_warned = false;
 	const char *name;
 	json_t *is_connected;
 
@@ -166,14 +173,12 @@ static bool warn_of_connected(const struct access_review *review)
 		        "craton: warning: %s is connected, and %s; its applications may stop\n",
 		        name, rights_describe_change(effect->before, effect->after).text);
 		json_append(list, json_from_text(name));
-		has_warned = true;
+		note_loss(review, effect);
 	}
-	return has_warned;
 }
 
-static bool warn_of_users(const struct access_review *review)
+static void warn_of_users(struct access_review *review)
 {
-	bool has_warned = false;
 	for (size_t i = 0; review->lacks_users && i < review->plan->count; i++) {
 		const struct access_effect *effect = &review->plan->effects[i];
 		if (!is_user(effect->name) || effect->after >= effect->before)
@@ -181,13 +186,13 @@ static bool warn_of_users(const struct access_review *review)
 
 		fprintf(stderr, "craton: warning: a member cannot tell whether %s is connected\n",
 		        effect->name);
-		has_warned = true;
+		note_loss(review, effect);
 	}
-	return has_warned;
 }
 
-bool access_review_plan(struct admin *admin, const Craton__SlotListReply *slots,
-                        const Craton__SlotInfo *slot, const struct access_plan *plan)
+struct access_doubts access_review_plan(struct admin *admin, const Craton__SlotListReply *slots,
+                                        const Craton__SlotInfo *slot,
+                                        const struct access_plan *plan)
 {
 	printf("With this change of slot %" PRIu32 " \"%s\":\n", slot->slot, slot->label);
 	size_t count = print_effects(plan, true);
@@ -200,9 +205,9 @@ bool access_review_plan(struct admin *admin, const Craton__SlotListReply *slots,
 	fetch_connections(admin, &review);
 	fetch_records(admin, &review);
 
-	bool has_warned = warn_of_unknown(&review);
-	has_warned |= warn_of_connected(&review);
-	has_warned |= warn_of_users(&review);
+	warn_of_unknown(&review);
+	warn_of_connected(&review);
+	warn_of_users(&review);
 	json_decref(review.names);
-	return has_warned;
+	return review.doubts;
 }

@@ -63,10 +63,21 @@ static bool parse_refusal(const char *text, protobuf_c_boolean *is_set, protobuf
 	return !text || *refuses || strcmp(text, "allow") == 0;
 }
 
+/* `text` is the value of --require-login, or NULL if the option was not given. */
+static bool parse_login(const char *text, Craton__SlotSet *out)
+{
+	if (!text)
+		return true;
+
+	out->sets_requires_login = true;
+	out->spares_session_objects = strcmp(text, "token-objects") == 0;
+	out->requires_login = out->spares_session_objects || strcmp(text, "yes") == 0;
+	return out->requires_login || strcmp(text, "no") == 0;
+}
+
 enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
                            struct complaint *complaint)
 {
-	const char *login = options->require_login;
 	if (options->max_objects &&
 	    !parse_limit(options->max_objects, QUANTITY_COUNT, &out->objects_max))
 		return complain(complaint, ERR_CONFIG,
@@ -75,8 +86,9 @@ enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
 		return complain(complaint, ERR_CONFIG,
 		                "--max-bytes: write a size from 1 to 2^50 bytes, such as 50000, "
 		                "64KiB, 10MiB or 1GiB, or none");
-	if (login && strcmp(login, "yes") != 0 && strcmp(login, "no") != 0)
-		return complain(complaint, ERR_CONFIG, "--require-login: write yes or no");
+	if (!parse_login(options->require_login, out))
+		return complain(complaint, ERR_CONFIG,
+		                "--require-login: write token-objects, yes or no");
 
 	if (!parse_refusal(options->software_keys, &out->sets_refuses_software_keys,
 	                   &out->refuses_software_keys))
@@ -88,8 +100,6 @@ enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
 
 	out->sets_objects_max = options->max_objects != NULL;
 	out->sets_bytes_max = options->max_bytes != NULL;
-	out->sets_requires_login = login != NULL;
-	out->requires_login = login && strcmp(login, "yes") == 0;
 	return ERR_OK;
 }
 
@@ -99,11 +109,18 @@ bool slot_sets_limits(const Craton__SlotSet *limits)
 	       limits->sets_refuses_software_keys || limits->sets_refuses_copying;
 }
 
+static bool changes_login(const Craton__SlotInfo *slot, const Craton__SlotSet *limits)
+{
+	return limits->sets_requires_login &&
+	       (limits->requires_login != slot->requires_login ||
+	        limits->spares_session_objects != slot->spares_session_objects);
+}
+
 bool slot_limits_differ(const Craton__SlotInfo *slot, const Craton__SlotSet *limits)
 {
 	return (limits->sets_objects_max && limits->objects_max != slot->objects_max) ||
 	       (limits->sets_bytes_max && limits->bytes_max != slot->bytes_max) ||
-	       (limits->sets_requires_login && limits->requires_login != slot->requires_login) ||
+	       changes_login(slot, limits) ||
 	       (limits->sets_refuses_software_keys &&
 	        limits->refuses_software_keys != slot->refuses_software_keys) ||
 	       (limits->sets_refuses_copying && limits->refuses_copying != slot->refuses_copying);
@@ -117,7 +134,12 @@ static bool is_tighter(uint64_t limit, uint64_t present)
 
 static void warn_of_limits(const Craton__SlotInfo *slot, const Craton__SlotSet *limits)
 {
-	if (limits->requires_login && !slot->requires_login)
+	if (limits->spares_session_objects && !slot->requires_login)
+		fprintf(stderr,
+		        "craton: warning: applications that create, change or destroy token "
+		        "objects without a login will fail\n");
+	if (limits->requires_login && !limits->spares_session_objects &&
+	    changes_login(slot, limits))
 		fprintf(stderr,
 		        "craton: warning: applications that create or change objects without a "
 		        "login, even session objects, will fail\n");

@@ -1,5 +1,5 @@
-/* craton slot create. A command that is repeated finds its slot again. Labels need not be unique,
- * so a script that runs it twice to its end gets two, unless it gives --if-missing. */
+/* craton slot create. A command that is repeated finds its slot again. Only --force gives a second
+ * slot the same label. */
 #include "common/base/crypto/digest.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/format.h"
@@ -16,8 +16,6 @@
 #include <unistd.h>
 
 #define LABEL_SIZE_MAX 32 /* CK_TOKEN_INFO's label */
-#define OFFERED_OBJECTS 10000
-#define OFFERED_MIB 64
 
 static enum err check_label(const char *label, struct complaint *complaint)
 {
@@ -43,6 +41,9 @@ static enum err send_creation(struct admin *admin, const struct new_slot *slot,
 		body.user_pin = (ProtobufCBinaryData){ slot->pin->size, slot->pin->data };
 	body.allowed = (char **)(uintptr_t)slot->who.names;
 	body.n_allowed = slot->who.count;
+	body.is_open = slot->who.is_open;
+	if (slot_sets_limits(&slot->limits))
+		body.limits = (Craton__SlotSet *)(uintptr_t)&slot->limits;
 	request->request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
 	return admin_mutate(admin, request, out, complaint);
 }
@@ -96,39 +97,6 @@ static void close_pending(struct pending_creation *pending, bool is_decided)
 	close(pending->fd);
 }
 
-/* ---- limits */
-
-/* Anything but yes, no or Enter is asked again. */
-static bool ask_yes_or_no(const char *question)
-{
-	char answer[8];
-	while (prompt_line(question, answer, sizeof answer, NULL) == ERR_OK) {
-		if (strncasecmp(answer, "yes", strlen(answer)) == 0)
-			return true;
-		if (strncasecmp(answer, "no", strlen(answer)) == 0)
-			break;
-	}
-	return false;
-}
-
-/* A job in the background, or one whose output a script reads, is not asked. */
-static void offer_limits(Craton__SlotSet *limits)
-{
-	char question[96];
-	if (tcgetpgrp(STDIN_FILENO) != getpgrp() || !isatty(STDOUT_FILENO))
-		return;
-	if (!limits->sets_requires_login &&
-	    ask_yes_or_no("Require a login to create, change or destroy objects? [yes]:"))
-		limits->sets_requires_login = limits->requires_login = true;
-	snprintf(question, sizeof question,
-	         "Set a quota of %d objects and %d MiB? [yes]:", OFFERED_OBJECTS, OFFERED_MIB);
-	if (limits->sets_objects_max || limits->sets_bytes_max || !ask_yes_or_no(question))
-		return;
-	limits->sets_objects_max = limits->sets_bytes_max = true;
-	limits->objects_max = OFFERED_OBJECTS;
-	limits->bytes_max = (uint64_t)OFFERED_MIB << 20;
-}
-
 /* ---- a slot that exists */
 
 static const Craton__SlotInfo *find_newest(const Craton__SlotListReply *list, const char *label)
@@ -142,16 +110,39 @@ static const Craton__SlotInfo *find_newest(const Craton__SlotListReply *list, co
 }
 
 /* `craton client add` may have added clients since. */
-static bool admits_all(const Craton__SlotInfo *slot, const struct who *who)
+static bool has_access_of(const Craton__SlotInfo *slot, const struct who *who)
 {
 	for (size_t i = 0; i < who->count; i++) {
-		enum rights wanted = access_entry_get_rights(who->names[i]);
-		if (wanted == RIGHTS_NONE
-		            ? !slot_lists(slot, who->names[i])
-		            : slot_get_rights(slot, who->names[i]) != wanted || !slot->n_allowed)
+		const char *entry = who->names[i];
+		enum rights wanted = access_entry_get_rights(entry);
+		if (strcmp(entry, ACCESS_LIST_NONE) == 0)
+			continue;
+
+		if (wanted == RIGHTS_NONE ? !slot_lists(slot, entry)
+		                          : slot_get_rights(slot, entry) != wanted)
 			return false;
 	}
-	return true;
+	return who->is_open == (slot->n_allowed == 0);
+}
+
+/* Returns the way in which `existing` is not what the options ask for, or NULL. */
+static const char *find_difference(const Craton__SlotInfo *existing, const struct new_slot *slot)
+{
+	if (!has_access_of(existing, &slot->who))
+		return "its access list is different";
+	if (slot_limits_differ(existing, &slot->limits))
+		return "its limits are different";
+	return nullptr;
+}
+
+static enum err refuse_existing(const Craton__SlotInfo *existing, enum err err, const char *why,
+                                struct complaint *complaint)
+{
+	return complain(complaint, err,
+	                "slot %" PRIu32 " has the label %s already, and was left as it is (%s). "
+	                "Choose another label, or change that slot with `craton slot pin`, `craton "
+	                "slot access` or `craton slot set`",
+	                existing->slot, existing->label, why);
 }
 
 static enum err report_slot(struct admin *admin, const char *label, uint32_t id, const char *serial,
@@ -167,12 +158,17 @@ static enum err report_slot(struct admin *admin, const char *label, uint32_t id,
 	                                      "run the command again; it makes no second slot");
 }
 
+/* The creation cannot carry the choice about software keys. The other limits are sent again, so
+ * that the audit trail tells them from defaults while the version gate is closed. */
 static enum err complete_slot(struct admin *admin, const struct new_slot *slot, uint32_t id,
                               const char *serial, struct complaint *complaint)
 {
 	Craton__SlotSet body = slot->limits;
 	struct complaint cause;
 	body.slot = id;
+	if (body.spares_session_objects)
+		body.sets_requires_login = body.spares_session_objects = false;
+
 	enum err err = slot_sets_limits(&body)
 	                       ? admin_mutate_retrying(admin, REQUEST_FOR(slot_set, &body), NULL,
 	                                               &cause)
@@ -189,27 +185,29 @@ static enum err complete_slot(struct admin *admin, const struct new_slot *slot, 
 	return report_slot(admin, slot->label, id, serial, complaint);
 }
 
+/* Only a slot that an interrupted command has left is completed. Any other may be in use. */
 static enum err confirm_existing(struct admin *admin, const Craton__SlotInfo *existing,
-                                 const struct new_slot *slot, struct complaint *complaint)
+                                 const struct new_slot *slot, bool is_resumed,
+                                 struct complaint *complaint)
 {
-	struct complaint why = { "its access list is different" };
-	enum err err = admits_all(existing, &slot->who)
-	                       ? slot_pin_verify(admin, existing, CRATON__ROLE__ROLE_USER,
-	                                         slot->pin, &why)
-	                       : ERR_REFUSED;
+	const char *difference = find_difference(existing, slot);
+	if (difference && !(is_resumed && has_access_of(existing, &slot->who)))
+		return refuse_existing(existing, ERR_REFUSED, difference, complaint);
+
+	struct complaint why = { "" };
+	enum err err = slot_pin_verify(admin, existing, CRATON__ROLE__ROLE_USER, slot->pin, &why);
 	if (err == ERR_OK)
 		err = slot_pin_verify(admin, existing, CRATON__ROLE__ROLE_SO, slot->so_pin, &why);
 	if (err != ERR_OK)
-		return complain(complaint, err,
-		                "slot %" PRIu32 " has the label %s already, and was left as it is "
-		                "(%s). Choose another label, or change that "
-		                "slot with `craton slot pin` or `craton slot access`",
-		                existing->slot, slot->label, why.text);
-	return complete_slot(admin, slot, existing->slot, existing->serial, complaint);
+		return refuse_existing(existing, err, why.text, complaint);
+
+	if (is_resumed)
+		return complete_slot(admin, slot, existing->slot, existing->serial, complaint);
+	return report_slot(admin, slot->label, existing->slot, existing->serial, complaint);
 }
 
 /* ERR_NOT_FOUND: no slot has the label. */
-static enum err find_existing(struct admin *admin, const struct new_slot *slot,
+static enum err find_existing(struct admin *admin, const struct new_slot *slot, bool is_resumed,
                               struct complaint *complaint)
 {
 	Craton__Reply *list = NULL;
@@ -217,7 +215,7 @@ static enum err find_existing(struct admin *admin, const struct new_slot *slot,
 	if (err != ERR_OK)
 		return err;
 	const Craton__SlotInfo *existing = find_newest(list->slot_list, slot->label);
-	err = existing ? confirm_existing(admin, existing, slot, complaint)
+	err = existing ? confirm_existing(admin, existing, slot, is_resumed, complaint)
 	               : complain(complaint, ERR_NOT_FOUND,
 	                          "the slot %s was removed or renamed during this command; run it "
 	                          "again",
@@ -231,14 +229,11 @@ static enum err find_existing(struct admin *admin, const struct new_slot *slot,
 static enum err keep_slot(struct admin *admin, const Craton__SlotInfo *existing,
                           const struct new_slot *slot, struct complaint *complaint)
 {
-	fprintf(stderr, "craton: this slot existed already, and was left as it is\n");
-	if (slot_limits_differ(existing, &slot->limits))
-		fprintf(stderr, "craton: warning: its limits differ from the options; `craton slot "
-		                "set` changes them\n");
-	if (!admits_all(existing, &slot->who) || (slot->who.count && !existing->n_allowed))
-		fprintf(stderr, "craton: warning: its access list differs from --allow; `craton "
-		                "slot access` changes it\n");
+	const char *difference = find_difference(existing, slot);
+	if (difference)
+		return refuse_existing(existing, ERR_REFUSED, difference, complaint);
 
+	fprintf(stderr, "craton: this slot existed already, and was left as it is\n");
 	json_put_bool(json_result(), "changed", false);
 	return report_slot(admin, slot->label, existing->slot, existing->serial, complaint);
 }
@@ -316,24 +311,6 @@ static enum err create_missing(struct admin *admin, const struct new_slot *slot,
 
 /* ---- the command */
 
-/* A warning is not worth the wait for a majority. */
-static void warn_of_twin(struct admin *admin, const char *label)
-{
-	Craton__Reply *list = NULL;
-	admin->needs_current = false;
-	const Craton__SlotInfo *twin = slots_fetch(admin, &list, NULL) == ERR_OK
-	                                       ? find_newest(list->slot_list, label)
-	                                       : NULL;
-	admin->needs_current = true;
-	if (twin)
-		fprintf(stderr,
-		        "craton: warning: slot %" PRIu32
-		        " has the label %s too; an application that sees both must name its slot "
-		        "by id\n",
-		        twin->slot, label);
-	reply_free(list);
-}
-
 /* A resumed request may have been applied with the earlier command's PINs, and its slot may have
  * been removed since. */
 static enum err create_once(struct admin *admin, const struct new_slot *slot,
@@ -344,7 +321,7 @@ static enum err create_once(struct admin *admin, const struct new_slot *slot,
 	if (pending->is_resumed && admin->codes.rv == CKR_SLOT_ID_INVALID)
 		err = send_creation(admin, slot, id_random(), &reply, complaint);
 	if (err == ERR_OK && pending->is_resumed)
-		err = find_existing(admin, slot, complaint);
+		err = find_existing(admin, slot, true, complaint);
 	else if (err == ERR_OK)
 		err = complete_slot(admin, slot, reply->slot_create->slot,
 		                    reply->slot_create->serial, complaint);
@@ -352,24 +329,17 @@ static enum err create_once(struct admin *admin, const struct new_slot *slot,
 	return err;
 }
 
-/* A slot that an earlier command has completed may be in use, so it gets no offer of limits. */
-static enum err create_or_find(struct admin *admin, struct new_slot *slot, bool is_interactive,
+static enum err create_or_find(struct admin *admin, const struct new_slot *slot, bool allows_twin,
                                struct complaint *complaint)
 {
 	struct pending_creation pending;
 	enum err err = ERR_NOT_FOUND;
 	open_pending(admin->config.file, slot->label, &pending);
-	if (pending.is_resumed)
-		offer_limits(&slot->limits);
-	if (is_interactive || pending.is_resumed)
-		err = find_existing(admin, slot, complaint);
-	else
-		warn_of_twin(admin, slot->label);
+	if (!allows_twin)
+		err = find_existing(admin, slot, pending.is_resumed, complaint);
 	if (err == ERR_OK)
 		fprintf(stderr, "craton: this slot existed already, with these PINs\n");
 	bool is_sent = pending.is_resumed || err == ERR_NOT_FOUND;
-	if (err == ERR_NOT_FOUND && !pending.is_resumed)
-		offer_limits(&slot->limits);
 	if (err == ERR_NOT_FOUND)
 		err = create_once(admin, slot, &pending, complaint);
 	close_pending(&pending, !is_sent || (!retry_is_transient(err) && !ferror(stdout)));
@@ -389,12 +359,9 @@ static enum err read_pins_and_create(struct admin *admin, const struct options *
 	slot->pin = pin;
 	if (err == ERR_OK && options->if_missing) {
 		json_put_bool(json_result(), "changed", true);
-		offer_limits(&slot->limits);
 		err = create_missing(admin, slot, complaint);
 	} else if (err == ERR_OK) {
-		err = create_or_find(admin, slot,
-		                     !so_pin->origin || !pin->origin || isatty(STDOUT_FILENO),
-		                     complaint);
+		err = create_or_find(admin, slot, options->force, complaint);
 	}
 	secret_destroy(pin);
 	secret_destroy(so_pin);

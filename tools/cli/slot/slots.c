@@ -8,10 +8,12 @@
 
 enum err who_parse(const char *text, struct who *who, struct complaint *complaint)
 {
-	*who = (struct who){ .count = 0 };
-	if (!text || strcmp(text, "everyone") == 0)
+	*who = (struct who){ .is_open = text && strcmp(text, "everyone") == 0 };
+	if (who->is_open)
 		return ERR_OK;
-	char *rest = who->copy = strdup(strcmp(text, "none") == 0 ? ACCESS_LIST_NONE : text);
+
+	bool is_closed = !text || strcmp(text, "none") == 0;
+	char *rest = who->copy = strdup(is_closed ? ACCESS_LIST_NONE : text);
 	if (!rest)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	for (char *name; (name = strsep(&rest, ","));) {
@@ -165,6 +167,8 @@ static void put_limits(json_t *object, const Craton__SlotInfo *slot)
 		json_put_unsigned(object, "max_bytes", slot->bytes_max);
 	if (slot->requires_login)
 		json_put_bool(object, "require_login", true);
+	if (slot->spares_session_objects)
+		json_put_text(object, "login_for", "token-objects");
 	if (slot->refuses_software_keys)
 		json_put_text(object, "software_keys", "refuse");
 	if (slot->refuses_copying)
@@ -189,6 +193,13 @@ static const char *describe_user_pin(uint64_t flags)
 	return flags & CKF_USER_PIN_INITIALIZED ? "set" : "not set";
 }
 
+static const char *describe_login(const Craton__SlotInfo *slot)
+{
+	if (!slot->requires_login)
+		return "-";
+	return slot->spares_session_objects ? "token-objects" : "required";
+}
+
 static void print_slots(FILE *out, const Craton__SlotListReply *list)
 {
 	static struct table table;
@@ -211,7 +222,7 @@ static void print_slots(FILE *out, const Craton__SlotListReply *list)
 		if (has_limits) {
 			add_usage_cell(&table, slot->objects, slot->objects_max);
 			add_usage_cell(&table, slot->bytes, slot->bytes_max);
-			table_add(&table, "%s", slot->requires_login ? "required" : "-");
+			table_add(&table, "%s", describe_login(slot));
 		}
 		if (slot->refuses_software_keys)
 			table_add_rare(&table, "SOFTWARE-KEYS", "refused");

@@ -12,18 +12,21 @@
 #define WHO_MAX 64
 
 /*
- * A slot's access list, parsed from a text such as "client:a=sign,user:b". An empty list admits
- * every client. The entries in `names` point into `copy`.
+ * A slot's access list, parsed from a text such as "client:a=sign,user:b". The entries in `names`
+ * point into `copy`.
  */
 struct who {
 	char *copy;
 
 	char *names[WHO_MAX];
 	size_t count;
+
+	/* True if the list admits every client. It is then empty. */
+	bool is_open;
 };
 
 /*
- * Parses `text`, the value of --allow. NULL and "everyone" give the empty list. It leaves the check
+ * Parses `text`, the value of --allow. NULL means the same as "none". It leaves the check
  * of the names to the nodes. Returns ERR_CONFIG for invalid rights or too many names. The caller
  * frees who->copy, also after an error.
  */
@@ -51,6 +54,10 @@ enum rights slot_get_rights(const Craton__SlotInfo *slot, const char *entry);
 /* Adds one `entry` to the slot's access list, or removes it. */
 enum err slot_edit_access(struct admin *admin, const Craton__SlotInfo *slot, const char *entry,
                           bool is_removed, struct complaint *complaint);
+
+/* Does all that `craton slot access` does with these `options`. */
+enum err slot_change_access(struct admin *admin, const struct options *options,
+                            struct complaint *complaint);
 
 /* Warns on stderr that the command is about to end the logins of all clients of `slot`. */
 void slot_warn_of_logout(const Craton__SlotInfo *slot);
@@ -83,10 +90,7 @@ struct new_slot {
 
 	struct who who;
 
-	/*
-	 * The slot's limits. slot_create ignores them, and `craton slot create` sets them with a
-	 * second request.
-	 */
+	/* The limits that replace the nodes' defaults. */
 	Craton__SlotSet limits;
 };
 

@@ -46,7 +46,7 @@ set_rights() { run_admin slot access "$TOKEN" --add "client:web=$1"; }
 # install_client USER [--server]: the client `web`, with the rights that the page's table gives to the program.
 install_client() {
 	id "$1" || useradd --system --user-group "$1"
-	run_admin slot access "$TOKEN" --allow client:app
+	run_admin slot access "$TOKEN" --allow client:app --yes
 	run_admin client add web --slot "$TOKEN" --rights "$(read_rights)" --output web.tar
 	craton client install web.tar --user "$1" "${2:---no-server}"
 	run_as "$1" craton doctor | grep -F "with the rights \`$(read_rights)\`"
