@@ -27,11 +27,15 @@ const struct option_text command_option_texts[] = {
 	{ "key rotate", "require", "all",
 	  "refuse unless every member is in contact and can open such keys; the default with "
 	  "--due, which also takes majority" },
+	{ "key rotate", "force", NULL, "let --escrow name another recipient than the key's" },
+	{ "key rotate", "strict", NULL, "the default with --due: fail if a due key waits" },
+	{ "key rotate", "yes", NULL, "consent to the key's first rotation" },
 	{ "key revert", "id", "HEX", "the version's CKA_ID; if several have its number" },
 	{ "key revert", "version", "N",
 	  "the version that gets the label; 0 for a key that another program created" },
 	{ "key wrap", "force", NULL,
-	  "wrap without a majority, perhaps under a version that was replaced or destroyed" },
+	  "wrap empty input; also wrap without a majority, perhaps under a version that was "
+	  "replaced or destroyed" },
 	{ "key import", "all", NULL, "all keys, certificates and data of the other token" },
 	{ "key export", "force", NULL,
 	  "replace the output file, or store the key beside another of the same name" },
@@ -57,7 +61,8 @@ const struct option_text command_option_texts[] = {
 	  "other token, or the file's name" },
 	{ "slot create", "if-missing", NULL,
 	  "keep a slot of this label as it is, and read no PIN" },
-	{ "key create", "if-missing", NULL, "keep a key of this label and type as it is" },
+	{ "key create", "if-missing", NULL,
+	  "keep a key of this label if it fits the other options" },
 	{ "client add", "if-missing", NULL,
 	  "issue nothing if the output has a valid certificate, or had it and was an archive" },
 	{ "certificate issue", "if-missing", NULL,
@@ -207,16 +212,17 @@ const struct option_text command_option_texts[] = {
 	    "Without --extractable, the key can never be exported. A label that is in use is " \
 	    "refused, except with --if-missing.") \
 	ROW(key_rotate_run, PLAIN, "key rotate", "[LABEL]", \
-	    KEY_OPTIONS " due escrow folder mechanisms require rotate-after strict yes", \
+	    KEY_OPTIONS " due escrow folder force mechanisms require rotate-after strict yes", \
 	    "give a master key a new version; the old ones still unwrap their files", \
 	    "A program that decrypts by the key's label, such as OpenBao's seal, then cannot " \
 	    "open its earlier data.\n" \
-	    "On a terminal, a key's first rotation asks for confirmation. `craton key revert` " \
-	    "gives the label back.\n" \
-	    "If the command is interrupted, run it again. A key in escrow needs --escrow.\n" \
+	    "So a key's first rotation needs a confirmation, --yes or a period. `craton key " \
+	    "revert` gives the label back.\n" \
+	    "If the command is interrupted, run it again. A key in escrow needs --escrow " \
+	    "with its own recipient.\n" \
 	    "With --due, a key waits until a backup has its present version, and only keys in " \
 	    "escrow get an escrow file.\n" \
-	    "The exit status is then 0 if keys only wait, and 1 if one cannot be rotated.") \
+	    "The exit status is then 1 if a key stays due.") \
 	ROW(key_set_run, PLAIN, "key set", "LABEL", KEY_OPTIONS " rotate-after rotation", \
 	    "set a master key's period, or mark it as never to be rotated", \
 	    "The period counts from the creation of the present version. A key that is due works " \
@@ -244,8 +250,8 @@ const struct option_text command_option_texts[] = {
 	    "move wrapped files to the newest version of their master key", \
 	    "Replaces each file atomically, and converts those of slot-secret. Exits with 1 if " \
 	    "any file failed.\n" \
-	    "While no backup has the newest version, FILE.earlier keeps the earlier envelope; a " \
-	    "later run removes it.") \
+	    "FILE.earlier keeps the earlier envelope for a restore. A later run removes it once " \
+	    "its version is destroyed, and two backups have the newest.") \
 	ROW(key_import_run, PLAIN, "key import", "[FILE]", \
 	    KEY_OPTIONS " all certificate dry-run extractable force format from-config " \
 	                "from-init-arguments " \
