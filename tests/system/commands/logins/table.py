@@ -15,7 +15,6 @@ class Login:
     is_literal: bool = False   # An editor's additions count as part of the PIN, and the refusal names them.
     goes_on: bool = False      # The command can do its job without this PIN.
     label: str = ""            # The label by which the command chooses the token.
-    takes_first: bool = False  # With equal labels it warns, and uses the first token, as earlier releases did.
 
 
 def on_slot(line, **more):
@@ -84,6 +83,7 @@ LOGINS = [
     on_kmip("", ready="listening", remembers=True),
     on_kmip("serve", ready="listening", remembers=True),
     on_kmip("init"),
+    on_kmip("check"),
     on_kmip("list"),
     on_kmip("create made-$$"),
     on_kmip("revoke absent --yes"),
@@ -93,7 +93,7 @@ LOGINS = [
     on_slot("plugin-login $CRATON_MODULE web/craton.conf first tested"),
     on_slot("craton-mariadb-setup --defaults-file my.cnf", before="rm -f keys.wrapped"),
 
-    Login("plugin-login $STANDIN '' other tested", needs_node=False, label="other", takes_first=True),
+    Login("plugin-login $STANDIN '' other tested", needs_node=False, label="other"),
     Login(f"craton key import --all --dry-run {MOVE} --from-module $STANDIN --from-token other --from-pin-file tested", label="other"),
     Login(f"craton key export movable {MOVE} --to-module $STANDIN --to-token pkcs11:token=other --to-pin-file tested", label="other"),
     on_authority("client add new --slot first --output new"),
@@ -144,8 +144,9 @@ WITHOUT_ROW = {
     "It logs in to no token.": [
         "cratond withdraw", "cratond certificate request", "cratond certificate install", "cratond token allow-so-pin",
         "cratond offer", "cratond offers", "cratond recover", "cratond reload", "cratond completion",
-        "craton-kmip renew", "craton-kmip client add", "craton-kmip client list", "craton-kmip client remove",
+        "craton-kmip renew", "craton-kmip client list", "craton-kmip client remove",
     ],
+    "It logs in only for a further group, with the code of `craton-kmip check`.": ["craton-kmip client add"],
     "It sends no PIN.": ["cratond init --resident-no-pin", "cratond join --resident-no-pin", "cratond standalone --resident-no-pin"],
     "It sets new PINs.": ["craton slot create --pin-file", "craton slot create --so-pin-file", "cratond standalone --slot-pin-file"],
     "The passphrase opens only files.": [f"{command} --passphrase-file" for command in [
