@@ -52,7 +52,7 @@ static void inherit_module(const struct standalone *server, struct given_token *
 
 /* ---- Two names for one token */
 
-static void mark_token(struct given_token *token)
+static void read_marks(struct given_token *token)
 {
 	struct token_list list;
 	struct setup *probe = &token->probe;
@@ -268,7 +268,7 @@ static enum err find_token(struct standalone *server, struct given_token *token)
 	if (err == ERR_OK)
 		err = setup_choose_token(probe);
 	if (err == ERR_OK)
-		mark_token(token);
+		read_marks(token);
 	return err;
 }
 
