@@ -91,9 +91,16 @@ static enum err read_record(struct context *context, const struct id *key,
 	enum err err = find_recorded_key(context, key, &recorded);
 	if (err == ERR_OK)
 		err = directory_request(context->node->directory, &recorded, out);
-	if (err == ERR_OK)
-		explain_approval(context, out);
-	return err;
+	if (err != ERR_OK)
+		return err;
+
+	explain_approval(context, out);
+	if (out->outcome == OUTCOME_SUPERSEDED)
+		context_fail(
+			context, CRATON__FAULT__FAULT_REFUSED,
+			"this cluster was restored or recovered elsewhere, and accepts no more "
+			"changes; see `craton status`");
+	return ERR_OK;
 }
 
 enum err change_read_carried(struct context *context, const struct id *key, Craton__Object **out)
