@@ -88,7 +88,7 @@ SLOW = [
     Row("craton spare create", "d --dir . $SPARE", "changing_cluster", "cratond.conf", FOLLOWS, is_public=True, owns=MARKER),
     # The node starts on a full disk. The KMIP server's set-up then fails, names its log, and leaves a link that the next run uses.
     Row("craton dev start", "--kmip --dir d", "dev_cluster", "env", FOLLOWS, takes_over=True, owns=("kmip/init.log", "kmip/pin")),
-    Row("craton dev add", "--dir d", "running_dev_cluster", "craton.conf", FOLLOWS),
+    Row("craton dev add", "--dir d", "running_dev_cluster", "craton.conf", FOLLOWS, takes_over=True),
     Row("craton dev client", "app --dir d", "dev_cluster", "certificates/client-app.key", FOLLOWS),
 
     Row("cratond init", "--name d --dir . $(place_node 2) --authority $SCRATCH/home --settings-only", "empty", "token.pin", FOLLOWS, owns=MARKER),
