@@ -14,6 +14,7 @@ TOPICS = re.compile(r"spare_|backup_(missing|old_domain)|second_domain|unconvert
 QUOTED_COMMAND = re.compile(r"`(cratond? [^`]+)`")
 PRINTED_COMMAND = re.compile(r"(?m)(?:^record:|as a spare, run:) +(craton .+)$")
 KEPT_DOMAIN = re.compile(r"([0-9a-f]{16,}), not a predecessor of the present domain; only --domain removes it")
+FORMER_DOMAIN = re.compile(r"([0-9a-f]{16,}), a former domain")
 LACKING_DOMAIN = re.compile(r"Enrol it with --new-domain first|is of another domain than this token|the token is not in a domain")
 LISTED_STATE = re.compile(r"(?m)^    (/\S+)$")
 WARNED_STATE = re.compile(r"warning: (?:the old state )?(/\S+)")
@@ -144,6 +145,10 @@ class Adviser:
                 erase_state(folder)
         elif found := re.search(r"an old state on the host of (\S+) may have keys", refusal):
             self.erase_unconverted(self.find_host(found[1]))
+        elif "name the domain to remove with --domain" in refusal:
+            for domain in dict.fromkeys(FORMER_DOMAIN.findall(output)):
+                self.obey(f"{text} --domain {domain}", host)
+            return None
         elif "does not know the cluster's present domain" in refusal:
             return QUOTED_COMMAND.findall(refusal)[-1]
         elif f"`{SAVE}`" in refusal:

@@ -444,7 +444,7 @@ def kill_after_missed_rotation(world, node, key):
 
 
 def retire_despite_old_state(adviser, spare):
-    """While an old state has later changes, only a spare that cannot ask the cluster gives up the old keys."""
+    """While an old state has later changes, only a spare that cannot ask the cluster gives up the old keys, once they are named."""
     text = "cratond -c FILE domain retire BACKUP"
     if adviser.list_members_with("unconverted_state"):
         done = adviser.run_text(text, spare)

@@ -149,7 +149,7 @@ static void slow_request_does_not_use_up_the_wait(void)
 }
 
 /* Returns the objection to retiring the cluster's former domain. --force must override it. */
-static struct complaint review_retirement(struct arrivals times)
+static struct complaint review_retirement(struct arrivals times, bool is_named)
 {
 	static struct removal_review review;
 	static const struct domain_list retired = { .entries = { { .has_id = true, .id = { 1 } } },
@@ -160,9 +160,10 @@ static struct complaint review_retirement(struct arrivals times)
 	arrivals = times;
 	now_ms = 0;
 
-	removal_review(
-		&(struct removal){ .config = &config, .history = &history, .retired = &retired },
-		&review);
+	const struct removal removal = {
+		.config = &config, .history = &history, .retired = &retired, .is_named = is_named
+	};
+	removal_review(&removal, &review);
 	CU_ASSERT_FALSE(review.is_final);
 	struct complaint objection = review.objection;
 	removal_finish_review(&review);
@@ -171,22 +172,35 @@ static struct complaint review_retirement(struct arrivals times)
 
 static void retirement_is_refused_while_a_connected_peer_is_silent(void)
 {
-	struct complaint objection = review_retirement((struct arrivals){ -1500, NEVER, NEVER });
+	struct complaint objection = review_retirement((struct arrivals){ -1500, NEVER, NEVER },
+	                                               true);
 	CU_ASSERT_PTR_NOT_NULL(strstr(objection.text, "not every node has reported"));
 }
 
-/* The fake report has no count of old states. */
-static void retirement_accepts_a_new_report_without_the_count(void)
+static void check_domain_must_be_named(struct arrivals times)
 {
-	CU_ASSERT_STRING_EQUAL(review_retirement((struct arrivals){ -1500, 500, 2500 }).text, "");
+	CU_ASSERT_STRING_NOT_EQUAL(review_retirement(times, false).text, "");
+	CU_ASSERT_STRING_EQUAL(review_retirement(times, true).text, "");
 }
 
-static void retirement_does_not_wait_for_a_stopped_peer(void)
+/* The fake report has no count of old states. */
+static void domain_must_be_named_if_a_report_lacks_the_count(void)
+{
+	check_domain_must_be_named((struct arrivals){ -1500, 500, 2500 });
+}
+
+static void domain_must_be_named_while_a_peer_is_stopped(void)
 {
 	peer_is_lost_ms = 0;
-	CU_ASSERT_STRING_EQUAL(review_retirement((struct arrivals){ -1500, NEVER, NEVER }).text,
-	                       "");
+	check_domain_must_be_named((struct arrivals){ -1500, NEVER, NEVER });
 	peer_is_lost_ms = NEVER;
+}
+
+static void domain_must_be_named_while_the_node_is_stopped(void)
+{
+	node_stops_ms = 0;
+	check_domain_must_be_named((struct arrivals){ NEVER, NEVER, NEVER });
+	node_stops_ms = NEVER;
 }
 
 TESTS("commands: late reports", SAY(report_on_its_way_does_not_count_as_new),
@@ -195,5 +209,6 @@ TESTS("commands: late reports", SAY(report_on_its_way_does_not_count_as_new),
       SAY(peer_lost_during_the_wait_still_owes_its_report),
       SAY(slow_request_does_not_use_up_the_wait),
       SAY(retirement_is_refused_while_a_connected_peer_is_silent),
-      SAY(retirement_accepts_a_new_report_without_the_count),
-      SAY(retirement_does_not_wait_for_a_stopped_peer))
+      SAY(domain_must_be_named_if_a_report_lacks_the_count),
+      SAY(domain_must_be_named_while_a_peer_is_stopped),
+      SAY(domain_must_be_named_while_the_node_is_stopped))

@@ -18,6 +18,9 @@
 struct review_task {
 	const struct removal *removal;
 	struct removal_review *review;
+
+	/* The first thing that raise_doubt holds against the removal, or an empty text. */
+	struct path doubt;
 };
 
 static void note_unchecked(const struct review_task *task, struct path what)
@@ -51,6 +54,15 @@ static bool retires_former(const struct removal *removal)
 	return false;
 }
 
+/* Notes something that could not be checked, and that may need a former domain's keys. Unless the
+ * operator has named the domain, the first such doubt is a reason to refuse. */
+static void raise_doubt(struct review_task *task, struct path what)
+{
+	note_unchecked(task, what);
+	if (!*task->doubt.text && !task->removal->is_named && retires_former(task->removal))
+		task->doubt = what;
+}
+
 /* ---- The states on this host */
 
 static void object_to_state(const struct review_task *task, const char *folder, const char *reason)
@@ -63,11 +75,11 @@ static void object_to_state(const struct review_task *task, const char *folder, 
 
 static void note_unreadable(void *task, const char *path)
 {
-	note_unchecked(task, path_format("%s, which cannot be read", path));
+	raise_doubt(task, path_format("%s, which cannot be read", path));
 }
 
 /* The lock keeps the state's node from starting while the comparison writes to the folder. */
-static void compare_state(const struct review_task *task, const struct host_state *state,
+static void compare_state(struct review_task *task, const struct host_state *state,
                           const struct former_domain *former)
 {
 	struct complaint why = { "" };
@@ -79,7 +91,7 @@ static void compare_state(const struct review_task *task, const struct host_stat
 		object_to_state(task, state->folder, "is in use under the old domain keys");
 	else if (old_states_compare(task->removal->config, state->folder, former, &is_ahead,
 	                            &why) != ERR_OK)
-		note_unchecked(task, path_format("the state %s: %s", state->folder, why.text));
+		raise_doubt(task, path_format("the state %s: %s", state->folder, why.text));
 	else if (is_ahead)
 		object_to_state(task, state->folder,
 		                "has changes that `cratond domain replace` did not convert");
@@ -89,7 +101,7 @@ static void compare_state(const struct review_task *task, const struct host_stat
 }
 
 /* A state under retired keys is dispensable only if the cluster has all its changes. */
-static void judge_state(const struct review_task *task, const struct host_state *state,
+static void judge_state(struct review_task *task, const struct host_state *state,
                         const struct domain_history *found)
 {
 	const struct removal *removal = task->removal;
@@ -110,7 +122,7 @@ static void judge_state(const struct review_task *task, const struct host_state 
  * tokens. A node's present state only shows that its domain is still in use. */
 static void examine_state(void *context, const struct host_state *state)
 {
-	const struct review_task *task = context;
+	struct review_task *task = context;
 	struct domain_history found = { .backup_index = 0 };
 	struct complaint ignored;
 	if (task->removal->config->is_spare && !state->node)
@@ -136,7 +148,7 @@ static void check_host(struct review_task *task)
 
 /* ---- The running cluster */
 
-static void check_member(const struct review_task *task, const char *name,
+static void check_member(struct review_task *task, const char *name,
                          const ProtobufCBinaryData *report)
 {
 	static struct vitals vitals;
@@ -145,7 +157,7 @@ static void check_member(const struct review_task *task, const char *name,
 		count = vitals.numbers[VITAL_UNCONVERTED_STATES];
 
 	if (count < 0)
-		note_unchecked(
+		raise_doubt(
 			task,
 			path_format("the old states on the host of %s, which does not report them",
 		                    name));
@@ -162,10 +174,15 @@ static void check_member(const struct review_task *task, const char *name,
 	                                  name));
 }
 
-static void check_other_hosts(const struct review_task *task)
+static void check_other_hosts(struct review_task *task)
 {
 	const struct live_cluster *live = &task->review->live;
-	if (!live->status || !retires_former(task->removal)) {
+	if (!live->status) {
+		raise_doubt(task,
+		            path_format("the states on other hosts, because %s", live->why.text));
+		return;
+	}
+	if (!retires_former(task->removal)) {
 		note_unchecked(task, path_format("the states on other hosts"));
 		return;
 	}
@@ -176,24 +193,22 @@ static void check_other_hosts(const struct review_task *task)
 		const Craton__PeerStatus *peer = live->status->peers[i];
 		check_member(task, peer->name, &peer->vitals);
 		if (!peer->connected && peer->vitals.len)
-			note_unchecked(task, path_format("the states on the host of %s since its "
-			                                 "last report, because it is not connected",
-			                                 peer->name));
+			raise_doubt(task, path_format("the states on the host of %s since its "
+			                              "last report, because it is not connected",
+			                              peer->name));
 	}
 	note_unchecked(task, path_format("the states on hosts that have not joined again"));
 }
 
 /* A backup cannot show that the cluster has gone back to an earlier domain since. */
-static void check_live_domain(const struct review_task *task)
+static void check_live_domain(struct review_task *task)
 {
 	const struct removal *removal = task->removal;
 	const struct live_cluster *live = &task->review->live;
 	if (!live->status) {
-		note_unchecked(task,
-		               path_format("whether the cluster still uses the backup's domain, "
-		                           "because %s. If you have gone back from `cratond domain "
-		                           "replace`, use a backup that was taken afterwards",
-		                           live->why.text));
+		raise_doubt(task, path_format("whether the cluster still uses the backup's "
+		                              "domain, because %s",
+		                              live->why.text));
 		return;
 	}
 	if (!is_retired(removal, live->status->domain.data))
@@ -234,6 +249,17 @@ static void check_retirement(struct review_task *task)
 	if (!is_spare || !task->review->live.status)
 		check_host(task);
 	check_other_hosts(task);
+
+	if (*task->doubt.text)
+		raise_objection(
+			task,
+			path_format(
+				"nothing was removed, because this could not be checked: %s. "
+				"Repair that, and repeat the command. Or make sure that `craton "
+				"status --json` names another domain and no old state, and name "
+				"the "
+				"domain to remove with --domain ID",
+				task->doubt.text));
 }
 
 /* ---- The other tokens */
@@ -331,7 +357,7 @@ static void find_holders(const struct review_task *task)
 
 void removal_review(const struct removal *removal, struct removal_review *out)
 {
-	struct review_task task = { removal, out };
+	struct review_task task = { .removal = removal, .review = out };
 	*out = (struct removal_review){ .holders = json_array(), .unchecked = json_array() };
 	fflush(stdout);
 

@@ -27,6 +27,9 @@ struct removal {
 	 * that the cluster uses. */
 	const struct domain_list *retired;
 
+	/* True if the operator has named the domain to retire. */
+	bool is_named;
+
 	/* The tokens of an extraction's backup. */
 	struct token_roster recorded;
 };

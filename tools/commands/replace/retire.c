@@ -265,8 +265,14 @@ static void review_removal(struct retire_task *task)
 	CK_TOKEN_INFO info = token_info(task->token);
 	struct path label = path_format("%s", TOKEN_TEXT(info.label));
 	struct path serial = path_format("%s", TOKEN_TEXT(info.serialNumber));
-	const struct removal removal = { task->config, label.text, serial.text, &task->history,
-		                         .retired = &task->chosen };
+	const struct removal removal = {
+		.config = task->config,
+		.label = label.text,
+		.serial = serial.text,
+		.history = &task->history,
+		.retired = &task->chosen,
+		.is_named = task->options->domain.domain != nullptr,
+	};
 
 	removal_review(&removal, &task->review);
 }
@@ -369,19 +375,22 @@ static enum err remove_chosen(struct retire_task *task)
 	return err;
 }
 
-static void report_no_change(struct retire_task *task)
+/* With an outdated backup, a spare would keep the very keys that the operator wants to remove. */
+static enum err report_no_change(struct retire_task *task)
 {
 	const struct live_cluster *live = &task->review.live;
-	printf("The token holds no predecessor of this domain. Nothing was changed.\n");
-	if (!task->config->is_spare)
-		return;
+	if (task->config->is_spare)
+		review_removal(task);
 
-	review_removal(task);
 	if (live->status && !live_cluster_uses_domain(live, task->history.present))
-		fprintf(stderr,
-		        "cratond: warning: the cluster uses domain %.16s now, so this backup is "
-		        "not its latest. Run `craton backup save FILE`, and name that file\n",
-		        hex_format(live->status->domain.data, DOMAIN_ID_SIZE).text);
+		return complain(&task->complaint, ERR_REFUSED,
+		                "the cluster uses domain %.16s now, so this backup is not its "
+		                "latest; nothing was removed. Run `craton backup save FILE`, and "
+		                "name that file",
+		                hex_format(live->status->domain.data, DOMAIN_ID_SIZE).text);
+
+	printf("The token holds no predecessor of this domain. Nothing was changed.\n");
+	return ERR_OK;
 }
 
 /* A spare gets no such advice, because with an old backup it would name the cluster's domain. */
@@ -414,7 +423,7 @@ static enum err retire_domains(struct retire_task *task)
 	if (task->chosen.count)
 		err = remove_chosen(task);
 	else
-		report_no_change(task);
+		err = report_no_change(task);
 
 	/* The old states are the way back as long as the token may have their keys. */
 	bool are_formers_gone = err == ERR_OK && !task->options->domain.domain;
