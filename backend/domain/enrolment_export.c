@@ -110,6 +110,8 @@ static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
 	rv = domain_pair_wrap(ceremony, &pair, courier, transport, &blocks);
 	if (rv == CKR_OK)
 		rv = domain_keys_seal_samples(&ceremony->module, ceremony->session, *keys, &blocks);
+	if (rv == CKR_OK && blocks.failed)
+		rv = CKR_HOST_MEMORY;
 	if (rv == CKR_OK)
 		rv = domain_keys_mac(&ceremony->module, ceremony->session, keys,
 		                     ENROLMENT_PAIR_PURPOSE,

@@ -144,10 +144,10 @@ static int enrol_spare(const struct options *options, struct node_config *config
 	                : domain_pair_run(config, &domain);
 }
 
-static void check_spare(const struct options *options, const struct node_config *config,
-                        const char *serial)
+static int check_spare(const struct options *options, const struct node_config *config,
+                       const char *serial)
 {
-	domain_check_spare(config, serial, &options->domain);
+	return domain_check_spare(config, serial, &options->domain);
 }
 
 static void withdraw_spare_check(const struct options *options)
@@ -295,7 +295,8 @@ static const struct option option_rows[] = {
 	ROW(is_force, "force", NULL,
 	    "remove the old domain keys even if a backup or an old state may need them"),
 	ROW(accepts_missing, "accept-missing", NULL,
-	    "remove the domain keys even if some objects cannot be placed"),
+	    "remove the domain keys even if some objects cannot be placed, or the token has other "
+	    "keys"),
 	ROW(serial, "serial", "SERIAL",
 	    "the serial that the slot must have; `craton slot create` prints it"),
 	ROW(restore.is_yes, "yes", NULL, "do not ask for confirmation"),
@@ -416,7 +417,7 @@ static const struct command command_rows[] = {
 	  "import the domain keys into this node's token, or into a spare one", NULL, false,
 	  run_domain },
 	{ "domain admit", NULL,
-	  "config domain fingerprint accept-level no-json pin-file pin-fd " SO_PIN,
+	  "config domain fingerprint accept-level no-json paired pin-file pin-fd " SO_PIN,
 	  "export the domain keys to a token that runs domain enroll", NULL, false, run_domain },
 	{ "domain renew", NULL, "config domain level pin-fd " SO_PIN,
 	  "repair or complete domain keys that an older version made", NULL, false, run_domain },

@@ -95,9 +95,9 @@ typedef int setup_enrol_spare(const struct options *context, struct node_config 
                               enum domain_level level, const CK_TOKEN_INFO *enrolled);
 
 /* A callback that checks an enrolled spare token. config->token_pin holds its user PIN, and
- * `serial` is its serial number. */
-typedef void setup_check_spare(const struct options *context, const struct node_config *config,
-                               const char *serial);
+ * `serial` is its serial number. It returns an exit status. */
+typedef int setup_check_spare(const struct options *context, const struct node_config *config,
+                              const char *serial);
 
 /* The steps of `craton spare create` that need the cluster. Each callback gets `context`. */
 struct setup_spare_steps {

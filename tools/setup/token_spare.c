@@ -105,9 +105,10 @@ static bool is_recorded_token(const struct setup *setup, const CK_TOKEN_INFO *to
 /* Returns true if the failure of the examination counts against the recorded token. */
 static bool is_fault_of_spare(const struct setup *setup)
 {
-	/* A worker that crashes or hangs reports no token, so the earlier login names it. */
+	/* A worker that crashes or hangs reports no token. But it has used the settings of the
+	 * recorded one, and a recovery with those would fail too. */
 	if (setup->has_module_failed)
-		return is_recorded_token(setup, &setup->login_token);
+		return setup->options->spare_serial != nullptr;
 
 	/* With --new-domain the failure may be a mistyped SO PIN. */
 	return !setup->options->is_new_domain && is_recorded_token(setup, &setup->report.token);
@@ -211,12 +212,13 @@ int setup_run_spare(const struct setup_options *options, struct so_pin_source *s
 		       "domain enroll`, are in %s.\nIts PINs are stored nowhere: keep "
 		       "them, apart from the token and the backups.\n",
 		       setup.name, setup.file.text);
-	if (status == EX_OK)
-		steps->check(steps->context, &setup.config,
-		             format_serial(&setup.report.token).text);
 	json_put_text(json_result(), "name", setup.name);
 	json_put_text(json_result(), "settings_file", setup.file.text);
 	json_put_bool(json_result(), "changed", !is_unchanged || setup.has_changed_softhsm);
+	if (status == EX_OK)
+		status = steps->check(steps->context, &setup.config,
+		                      format_serial(&setup.report.token).text);
+
 	setup_release(&setup);
 	return status;
 }

@@ -88,7 +88,7 @@ def run_domain(w):
     w.write("garbage", "-----BEGIN CRATON ENROLMENT REQUEST-----\nAAAA\n-----END CRATON ENROLMENT REQUEST-----\n")
     with open(w.folder + "/garbage") as garbage:
         w.fail(f"cratond -c x.conf domain admit {SO_PIN}", "damaged request", stdin=garbage)
-    carry_keys(w, f"cratond -c y.conf domain enroll {SO_PIN}", f"cratond -c x.conf domain admit --domain {{x_domain}} {SO_PIN}")
+    carry_keys(w, f"cratond -c y.conf domain enroll {SO_PIN}", f"cratond -c x.conf domain admit --domain {{x_domain}} --fingerprint {{fingerprint}} {SO_PIN}")
     w.fail(f"cratond -c y.conf domain enroll {SO_PIN}", "again")
     make_host(w, "z")
     w.succeed("cratond -c z.conf domain create --json", "CRATON_SO_PIN", env={"CRATON_SO_PIN": w.read("dev/a/token.so-pin").strip()})

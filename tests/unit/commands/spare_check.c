@@ -42,7 +42,8 @@ static bool run_failing_check(int signal_number, int status)
 	module_status = status;
 	is_withdrawn = false;
 
-	domain_check_spare(&config, "4711", &(struct domain_options){ .from = "admin.conf" });
+	const struct domain_options options = { .from = "admin.conf" };
+	CU_ASSERT_NOT_EQUAL(domain_check_spare(&config, "4711", &options), EXIT_SUCCESS);
 	CU_ASSERT_TRUE(json_is_false(json_object_get(json_result(), "checked")));
 	return is_withdrawn;
 }

@@ -351,6 +351,23 @@ static void an_answer_to_another_request_is_refused(void)
 	refuses(ARGUMENTS("-c", house_file(&house, "b.conf")), EX_CONFIG, "domain enroll");
 }
 
+/* Reads the stderr of `domain enroll` up to the fingerprint of its transport key. */
+static const char *read_fingerprint(const struct child *enroller)
+{
+	static const char mark[] = "SHA-256 ";
+	static char text[4096];
+	const char *line = nullptr;
+	memset(text, 0, sizeof text);
+
+	for (size_t size = 0; !line || text[size - 1] != '\n'; size++) {
+		CU_ASSERT_FATAL(size + 1 < sizeof text);
+		CU_ASSERT_EQUAL_FATAL(read_patiently(enroller->err, text + size, 1), 1);
+		line = strstr(text, mark);
+	}
+	text[strlen(text) - 1] = '\0';
+	return line + strlen(mark);
+}
+
 static void a_second_token_is_enrolled_by_word_of_the_first(void)
 {
 	struct child b, a;
@@ -359,7 +376,8 @@ static void a_second_token_is_enrolled_by_word_of_the_first(void)
 	start(&b, ARGUMENTS("-c", house_file(&house, "b.conf"), "domain", "enroll", "--so-pin-file",
 	                    house_file(&house, "so-pin")));
 	start(&a, ARGUMENTS("-c", house_file(&house, "cratond.conf"), "domain", "admit",
-	                    "--so-pin-file", house_file(&house, "so-pin")));
+	                    "--so-pin-file", house_file(&house, "so-pin"), "--fingerprint",
+	                    read_fingerprint(&b)));
 	hand(b.out, a.in);
 	hand(a.out, b.in);
 	char *a_said = all_of(a.err), *b_said = all_of(b.err);
@@ -367,17 +385,11 @@ static void a_second_token_is_enrolled_by_word_of_the_first(void)
 	CU_ASSERT_EQUAL(ended(&b), EX_OK);
 	CU_ASSERT_PTR_NOT_NULL(strstr(a_said, "node b asks"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(b_said, "admitted by node a"));
-	/* both operators see the same fingerprint */
-	const char *seen = strstr(a_said, "SHA-256 ");
-	CU_ASSERT_PTR_NOT_NULL_FATAL(seen);
-	char *line = strndup(seen, strcspn(seen, "\n"));
-	CU_ASSERT_PTR_NOT_NULL(strstr(b_said, line));
 	char *domain_a = domain_of(house_file(&house, "cratond.conf")),
 	     *domain_b = domain_of(house_file(&house, "b.conf"));
 	CU_ASSERT_STRING_EQUAL(domain_a, domain_b);
 	free(domain_a);
 	free(domain_b);
-	free(line);
 	free(a_said);
 	free(b_said);
 }
@@ -424,23 +436,33 @@ static void admit_refuses_a_lower_level_than_was_accepted(void)
 	check_admit_refuses(DOMAIN_USER, FINGERPRINT_32, "--accept-level user");
 }
 
-static void admit_refuses_a_signed_request_with_another_fingerprint(void)
+/* Meson runs each test in a session of its own, without a terminal to ask on. */
+static void check_signed_request_is_refused(const char *option, const char *fingerprint)
 {
 	struct child b, a;
 	begin_with_b();
 	start(&b, ARGUMENTS("-c", house_file(&house, "b.conf"), "domain", "enroll", "--so-pin-file",
 	                    house_file(&house, "so-pin")));
 	start(&a, ARGUMENTS("-c", house_file(&house, "cratond.conf"), "domain", "admit",
-	                    "--so-pin-file", house_file(&house, "so-pin"), "--fingerprint",
-	                    FINGERPRINT_32));
+	                    "--so-pin-file", house_file(&house, "so-pin"), option, fingerprint));
 	hand(b.out, a.in);
-	char *said = all_of(a.err);
+	char *said = all_of(a.err), *answer = all_of(a.out);
 	CU_ASSERT_NOT_EQUAL(ended(&a), EX_OK);
-	says(said, "not the fingerprint");
+	says(said, fingerprint ? "not the fingerprint" : "--fingerprint");
+	CU_ASSERT_STRING_EQUAL(answer, "");
+	CU_ASSERT_PTR_NULL(strstr(said, "SHA-256"));
+
 	close(b.in);
 	b.in = -1;
 	CU_ASSERT_NOT_EQUAL(ended(&b), EX_OK);
+	free(answer);
 	free(said);
+}
+
+static void admit_refuses_a_signed_request_without_its_fingerprint(void)
+{
+	check_signed_request_is_refused("--fingerprint", FINGERPRINT_32);
+	check_signed_request_is_refused(nullptr, nullptr);
 }
 
 /* ---- restoring */
@@ -726,7 +748,7 @@ TESTS_WITH("node program", set_up, tear_down, SAY(what_it_refuses_is_one_line_an
            SAY(whatever_keeps_a_members_token_from_starting_is_waited_for),
            SAY(settings_that_cannot_start_are_found),
            SAY(settings_that_can_run_well_pass_with_a_warning),
-           SAY(admit_refuses_a_signed_request_with_another_fingerprint),
+           SAY(admit_refuses_a_signed_request_without_its_fingerprint),
            SAY(an_answer_to_another_request_is_refused),
            SAY(a_second_token_is_enrolled_by_word_of_the_first),
            SAY(admit_refuses_a_wrong_or_short_fingerprint),

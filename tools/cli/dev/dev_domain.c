@@ -13,7 +13,7 @@ enum { END_READ, END_WRITE };
 struct domain_task {
 	const struct dev_node *node;
 	char config[DEV_PATH_MAX + 64], so_pin[DEV_PATH_MAX + 64], log[DEV_PATH_MAX + 64];
-	const char *argv[10];
+	const char *argv[11];
 	struct child child;
 	int streams[2];            /* its stdin and stdout */
 	pid_t pid;
@@ -28,7 +28,7 @@ static void task_init(struct domain_task *task, const struct dev *dev, const str
 	snprintf(task->config, sizeof task->config, "%s", dev_path(dev, node, "cratond.conf"));
 	snprintf(task->so_pin, sizeof task->so_pin, "%s", dev_path(dev, node, "token.so-pin"));
 	snprintf(task->log, sizeof task->log, "%s", dev_path(dev, node, "domain.log"));
-	memcpy(task->argv, (const char *[10]){ programs->cratond, "-c", task->config, "domain", deed, "--so-pin-file",
+	memcpy(task->argv, (const char *[11]){ programs->cratond, "-c", task->config, "domain", deed, "--so-pin-file",
 	                                       task->so_pin, level_option, "user", NULL }, sizeof task->argv);
 	task->child = (struct child){ .argv = task->argv, .fds = task->streams, .fd_count = 2, .log = task->log };
 }
@@ -69,6 +69,7 @@ static enum err admit(struct domain_task *task, const struct dev *dev, const str
 	struct domain_task host;
 	struct path what = path_format("admitting node %s to the domain", task->node->name);
 	task_init(&host, dev, programs, &dev->nodes[0], "admit", "--accept-level");
+	host.argv[9] = "--paired";
 	host.streams[STDIN_FILENO] = task->request[END_READ];
 	host.streams[STDOUT_FILENO] = task->answer[END_WRITE];
 	return dev_tool_wait(&host.child, child_start(&host.child), what.text, complaint);

@@ -72,7 +72,9 @@ struct domain_options {
 	bool is_waiting;
 
 	/* True if domain_pair_run has started this `enroll`. The request then needs no signature,
-	 * because that function connects it directly to the side that supplies the keys. */
+	 * because that function connects it directly to the side that supplies the keys. For
+	 * `admit`, `craton dev` sets it. A signed request then needs no fingerprint, because it
+	 * comes through a pipe from a process that the same command has started. */
 	bool is_paired;
 };
 
@@ -88,11 +90,11 @@ int domain_pair_register(const char *name, const CK_TOKEN_INFO *token,
                          const struct domain_options *options);
 
 /* Tests that the spare token of `config` opens a new backup of the cluster of options->from, and
- * records the result there. The user PIN is config->token_pin. A failure is only a warning, because
- * the token is enrolled all the same. If the module crashes, the token with this `serial` loses its
+ * records the result there. The user PIN is config->token_pin. Returns an exit status. After a
+ * failure the token stays enrolled. If the module crashes, the token with this `serial` loses its
  * earlier check. The function forks, so the process must have no threads. */
-void domain_check_spare(const struct node_config *config, const char *serial,
-                        const struct domain_options *options);
+int domain_check_spare(const struct node_config *config, const char *serial,
+                       const struct domain_options *options);
 
 /* Makes the cluster of options->from forget that the spare token `name` has ever passed its check.
  * Prints a warning if that fails. */

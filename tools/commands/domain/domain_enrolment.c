@@ -9,6 +9,8 @@
 #include "node/enrol/applicant.h"
 #include "node/enrol/sponsor.h"
 #include "node/node_secrets.h"
+#include "store/cluster/certificates.h"
+#include "store/read/peek.h"
 #include "common/wire/transport/identity.h"
 #include "common/wire/transport/peer_certificate.h"
 #include <stdio.h>
@@ -274,50 +276,98 @@ static enum err confirm_fingerprint(struct domain_invocation *task,
 	                           request->fingerprint, SHA256_SIZE, &task->complaint);
 }
 
-/* The running node has the list. Without it the command goes on, because a cluster that is down may
- * need the token. */
+static enum err refuse_if_listed(struct domain_invocation *task,
+                                 const struct pki_description *signer,
+                                 const Craton__CertificateListReply *list)
+{
+	char identity[IDENTITY_TEXT_SIZE];
+	identity_format_short(&signer->identity, identity);
+
+	Craton__Revocation revocation = certificate_find_revocation(list->entries, list->n_entries,
+	                                                            identity, &signer->key);
+	return sponsor_refuse_revoked(signer->identity.name, revocation, &task->complaint);
+}
+
+static enum err read_stored_certificates(const struct node_config *config,
+                                         Craton__CertificateListReply *out)
+{
+	if (config->is_spare)
+		return ERR_NOT_FOUND;
+
+	struct buf cluster;
+	buf_init(&cluster, ID_SIZE);
+	enum err err = directory_peek_setting(config->state_folder, SETTING_CLUSTER, &cluster);
+	if (err == ERR_OK)
+		err = certificates_read_folder(config->state_folder,
+		                               &(struct bytes){ cluster.data, cluster.size }, out);
+
+	buf_finish(&cluster);
+	return err;
+}
+
+/* Without a readable state the command goes on, because a recovery may need the token. The
+ * fingerprint is then the only check. */
+static enum err check_stored_revocations(struct domain_invocation *task,
+                                         const struct pki_description *signer)
+{
+	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
+	enum err read_err = read_stored_certificates(task->config, &list);
+	enum err err = refuse_if_listed(task, signer, &list);
+	certificates_release(&list);
+	if (err != ERR_OK)
+		return err;
+
+	if (read_err == ERR_OK)
+		fprintf(stderr,
+		        "cratond: warning: node %s does not answer, and its state would not show "
+		        "if "
+		        "%s was revoked lately\n",
+		        task->config->name, signer->identity.name);
+	else
+		fprintf(stderr,
+		        "cratond: warning: %s has no readable state (%s), so it cannot check "
+		        "whether %s is revoked\n",
+		        task->config->name, err_name(read_err), signer->identity.name);
+	return ERR_OK;
+}
+
 static enum err check_revocation(struct domain_invocation *task,
                                  const struct pki_description *signer)
 {
-	Craton__Reply *reply = NULL;
-	struct complaint why = { "its node's reply is not the list" };
-	char identity[IDENTITY_TEXT_SIZE];
-	enum err err = ERR_OK;
-	identity_format_short(&signer->identity, identity);
-	if (call_own_node(task->config, REQUEST_FOR(certificate_list, NULL), &reply, &why) ==
-	            ERR_OK &&
-	    reply && reply->body_case == CRATON__REPLY__BODY_CERTIFICATE_LIST) {
-		const Craton__CertificateListReply *list = reply->certificate_list;
-		err = sponsor_refuse_revoked(signer->identity.name,
-		                             certificate_find_revocation(list->entries,
-		                                                         list->n_entries, identity,
-		                                                         &signer->key),
-		                             &task->complaint);
-		if (err == ERR_OK && reply->may_be_stale)
-			fprintf(stderr,
-			        "cratond: warning: this node is out of contact with the majority, "
-			        "and would not know if %s was revoked lately\n",
-			        identity);
-	} else {
-		fprintf(stderr,
-		        "cratond: warning: this token cannot check whether %s is revoked: %s\n",
-		        identity, why.text);
+	Craton__Reply *reply = nullptr;
+	enum err err = call_own_node(task->config, REQUEST_FOR(certificate_list, nullptr), &reply,
+	                             nullptr);
+	if (err != ERR_OK || !reply || reply->body_case != CRATON__REPLY__BODY_CERTIFICATE_LIST) {
+		reply_free(reply);
+		return check_stored_revocations(task, signer);
 	}
+
+	err = refuse_if_listed(task, signer, reply->certificate_list);
+	if (err == ERR_OK && reply->may_be_stale)
+		fprintf(stderr,
+		        "cratond: warning: this node is out of contact with the majority, and "
+		        "would "
+		        "not know if %s was revoked lately\n",
+		        signer->identity.name);
+
 	reply_free(reply);
 	return err;
 }
 
+/* A signature alone is not enough, because the node's key may be stolen. The fingerprint is not
+ * shown here, so that the operator must read it on the other host. */
 static enum err authenticate_request(struct domain_invocation *task,
                                      const struct enrol_request *request)
 {
 	if (!request->is_signed)
 		return confirm_fingerprint(task, request, UNSIGNED_DIGITS_MIN);
+
 	fprintf(stderr, "cratond: node %s asks to be enrolled\n", request->name);
-	show_fingerprint(request);
-	enum err err = task->options->fingerprint
-	                       ? confirm_fingerprint(task, request, FINGERPRINT_DIGITS_MIN)
-	                       : ERR_OK;
-	return err == ERR_OK ? check_revocation(task, &request->signer) : err;
+	enum err err = check_revocation(task, &request->signer);
+	if (err != ERR_OK || task->options->is_paired)
+		return err;
+
+	return confirm_fingerprint(task, request, FINGERPRINT_DIGITS_MIN);
 }
 
 static enum err read_request(struct domain_invocation *task, struct enrol_request *out)

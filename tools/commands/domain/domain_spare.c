@@ -4,12 +4,14 @@
 #include "common/base/child.h"
 #include "common/base/text/format.h"
 #include "common/base/text/shell_word.h"
+#include "node/daemon/daemon.h"
 #include "tools/commands/backup_check.h"
 #include "tools/commands/domain/domain_private.h"
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 /* The child's exit statuses differ from those with which a module might end the process. */
@@ -101,7 +103,7 @@ static int run_check(void *context)
 		return CHECK_PASSED;
 
 	fflush(stdout);
-	fprintf(stderr, "cratond: warning: %s\n", task->complaint.text);
+	fprintf(stderr, "cratond: %s\n", task->complaint.text);
 	return CHECK_FAILED;
 }
 
@@ -114,8 +116,8 @@ static bool has_module_crashed(const struct child_end *end)
 }
 
 /* The token's module may crash, so a child loads it. */
-void domain_check_spare(const struct node_config *config, const char *serial,
-                        const struct domain_options *options)
+int domain_check_spare(const struct node_config *config, const char *serial,
+                       const struct domain_options *options)
 {
 	struct domain_invocation task = { .config = config,
 		                          .options = options,
@@ -125,18 +127,21 @@ void domain_check_spare(const struct node_config *config, const char *serial,
 	const struct child child = { .run = run_check, .context = &task, .orphan_signal = SIGTERM };
 	struct child_end end = child_wait(child_start(&child));
 	if (has_module_crashed(&end)) {
-		fprintf(stderr, "cratond: warning: the token's module crashed: the check %s\n",
-		        end.text);
+		fprintf(stderr, "cratond: the token's module crashed: the check %s\n", end.text);
 		domain_withdraw_spare_check(config->name, serial, options);
 	}
 
 	bool has_passed = end.status == CHECK_PASSED;
 	json_put_bool(json_result(), "checked", has_passed);
-	if (has_passed)
+	if (has_passed) {
 		printf("It opens a backup of the cluster, and the check is recorded.\n");
-	else
-		fprintf(stderr,
-		        "cratond: warning: spare token %s has not passed its check, so do not rely "
-		        "on it; repeat this command, or run `cratond -c %s domain show BACKUP`\n",
-		        config->name, shell_word_quote(config->file).text);
+		return EX_OK;
+	}
+
+	enum err err = complain(&task.complaint, ERR_TOKEN,
+	                        "spare token %s has not passed its check, so do not rely on it; "
+	                        "repeat this command, or run `cratond -c %s domain show BACKUP`",
+	                        config->name, shell_word_quote(config->file).text);
+	fflush(stdout);
+	return exit_report(err, &task.complaint);
 }
