@@ -65,6 +65,12 @@ CK_RV member_check_replacement(struct context *context, const struct membership_
                                const Craton__Member *old, const char *given_address,
                                char address[ADDRESS_TEXT_SIZE]);
 
+/* ---- spare.c */
+
+/* Refuses `token` if the cluster has a spare token with the same label and serial number, but only
+ * under another name. */
+CK_RV spare_refuse_second_name(struct context *context, const Craton__SpareToken *token);
+
 /* ---- replacement_event.c */
 
 /* A joining host as an act names it. `message` points into the struct and into the call's member,

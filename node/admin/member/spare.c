@@ -3,6 +3,7 @@
  * in a setting, so that `craton status` can warn if there is none. */
 #include "common/base/array.h"
 #include "node/admin/admin_private.h"
+#include "node/admin/member/member_replace.h"
 #include "node/admin/settings.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
@@ -45,6 +46,50 @@ static CK_RV check_token(struct context *context, const Craton__SpareToken *toke
 		                    "the token's label or serial number is longer than %d bytes",
 		                    SPARE_TEXT_MAX);
 	return CKR_OK;
+}
+
+/* The search for the records of one token. */
+struct spare_search {
+	const Craton__SpareToken *token;
+
+	/* True if the token is recorded under its own name. */
+	bool is_recorded;
+
+	/* Another name under which it is recorded, or an empty string. */
+	char other_name[SPARE_NAME_MAX + 1];
+};
+
+static enum err compare_spare(void *context, const char *, void *record)
+{
+	struct spare_search *search = context;
+	Craton__SpareToken *spare = record;
+	bool is_same = strcmp(spare->label, search->token->label) == 0 &&
+	               strcmp(spare->serial, search->token->serial) == 0;
+
+	if (is_same && strcmp(spare->name, search->token->name) == 0)
+		search->is_recorded = true;
+	else if (is_same)
+		snprintf(search->other_name, sizeof search->other_name, "%s", spare->name);
+
+	craton__spare_token__free_unpacked(spare, nullptr);
+	return ERR_OK;
+}
+
+CK_RV spare_refuse_second_name(struct context *context, const Craton__SpareToken *token)
+{
+	struct spare_search search = { .token = token };
+	enum err err = directory_records(context->node->directory, SETTING_SPARE, compare_spare,
+	                                 &search);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the spare tokens");
+	if (search.is_recorded || !*search.other_name)
+		return CKR_OK;
+
+	return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+	                    "the token with this label and serial number is spare token %s "
+	                    "already, and would count twice. Use that name, or first run `craton "
+	                    "spare remove %s`. A different token needs another label",
+	                    search.other_name, search.other_name);
 }
 
 /* Refuses to remove a spare token that the cluster has never known. Removing a spare for the second
@@ -128,7 +173,9 @@ CK_RV answer_spare_set(struct context *context)
 	snprintf(setting, sizeof setting, SETTING_SPARE "%s", body->token->name);
 	if (body->is_removed)
 		rv = check_removal(context, body->token->name, setting);
-	else if (body->token->passed_ms)
+	else
+		rv = spare_refuse_second_name(context, body->token);
+	if (rv == CKR_OK && !body->is_removed && body->token->passed_ms)
 		rv = require_enrolled_spare(context, body->token->name, setting);
 	if (rv != CKR_OK)
 		return rv;

@@ -72,6 +72,8 @@ CK_RV answer_spare_admit(struct context *context)
 		return admission_fail(context, err, &why);
 
 	CK_RV rv = contact_confirm_caller(context, CRATON__FAULT__FAULT_REFUSED, EXPORT_ACT);
+	if (rv == CKR_OK)
+		rv = spare_refuse_second_name(context, reply->token);
 	return rv == CKR_OK && body->so_pin.len ? answer_spare(context, &request, reply) : rv;
 }
 

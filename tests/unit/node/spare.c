@@ -69,6 +69,18 @@ static void spare_tokens_are_kept_by_name(void)
 	CU_ASSERT_STRING_EQUAL(spares(), "safe-1 12, safe-2 22");
 }
 
+static void one_token_is_not_recorded_under_two_names(void)
+{
+	begin_with_two_spares();
+	CU_ASSERT_NOT_EQUAL(set("safe-3", "11", false), CKR_OK);
+	CU_ASSERT_NOT_EQUAL(set("safe-2", "11", false), CKR_OK);
+	CHECK_EQUAL(set("safe-1", "11", false), CKR_OK);
+	CU_ASSERT_STRING_EQUAL(spares(), "safe-1 11, safe-2 22");
+
+	CHECK_EQUAL(set("safe-1", "", true), CKR_OK);
+	CHECK_EQUAL(set("safe-3", "11", false), CKR_OK);
+}
+
 static void removed_spare_token_is_forgotten(void)
 {
 	begin_with_two_spares();
@@ -141,6 +153,6 @@ static void tear_down(void)
 }
 
 TESTS_WITH("node: spare", NULL, tear_down, SAY(spare_tokens_are_kept_by_name),
-           SAY(removed_spare_token_is_forgotten),
+           SAY(one_token_is_not_recorded_under_two_names), SAY(removed_spare_token_is_forgotten),
            SAY(administrator_sees_who_asks_before_keys_are_given),
            SAY(malformed_spare_tokens_are_refused))
