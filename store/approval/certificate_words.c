@@ -1,6 +1,7 @@
 /* Decides which changes of certificates and approvers need approval, and writes the descriptions
  * that approvers read. store/approval/words.c has the rules for these descriptions. */
 #include "common/base/text/format.h"
+#include "common/wire/levels.h"
 #include "store/approval/approval_private.h"
 #include "store/approval/member_keys.h"
 #include "store/cluster/certificates.h"
@@ -198,12 +199,35 @@ static enum err check_published_hit(const struct act_description *description, b
 	return err;
 }
 
+/* Sets *is_removed if `target` is the name of a member that has been removed, and that has no
+ * successor. */
+static enum err check_removed_name(struct directory *directory,
+                                   const Craton__CertificateInfo *target, bool *is_removed)
+{
+	*is_removed = false;
+	if (directory->level < REMOVED_NAME_LEVEL || target->key.len || !is_of_node(target))
+		return ERR_OK;
+
+	struct members members;
+	enum err err = members_load(&directory->writer, &members);
+	if (err != ERR_OK)
+		return err;
+
+	const char *name = target->identity + strlen(NODE_PREFIX);
+	const Craton__MemberRecord *record = members_find_latest(&members, name);
+	*is_removed = record && member_is_removed(record->member);
+	members_finish(&members);
+	return ERR_OK;
+}
+
 /* Sets *is_hit if the event revokes a node's certificate, which would stop that node. Any of these
  * shows that it does:
  *
  * - The event's first target is a node.
  * - It is marked `is_conditional`. The proposing node does that if it sees that a node is hit.
  * - It revokes a node's key that is in the list of certificates, or that a member has published.
+ *
+ * The name of a removed member, and the keys that are listed only under that name, do not count.
  *
  * A revocation also covers the keys that have replaced the revoked key by `client renew`. Those
  * are not checked, because they never belong to nodes. */
@@ -213,12 +237,19 @@ static enum err check_node_hit(const struct act_description *description, bool *
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	enum err err = certificates_load(&description->directory->writer, SETTING_CERTIFICATE,
 	                                 &list);
-	*is_hit = change->is_conditional || is_of_node(change->targets[0]);
 
-	for (size_t i = 0; err == ERR_OK && !*is_hit && i < list.n_entries; i++)
-		if (is_of_node(list.entries[i]) && list.entries[i]->key.len &&
-		    !list.entries[i]->revoked_ms)
-			err = check_hit(description, list.entries[i], is_hit);
+	const Craton__CertificateInfo *first = change->targets[0];
+	bool is_removed = false;
+	if (err == ERR_OK)
+		err = check_removed_name(description->directory, first, &is_removed);
+	*is_hit = change->is_conditional || (is_of_node(first) && !is_removed);
+
+	for (size_t i = 0; err == ERR_OK && !*is_hit && i < list.n_entries; i++) {
+		const Craton__CertificateInfo *entry = list.entries[i];
+		bool is_exempt = is_removed && strcmp(entry->identity, first->identity) == 0;
+		if (is_of_node(entry) && entry->key.len && !entry->revoked_ms && !is_exempt)
+			err = check_hit(description, entry, is_hit);
+	}
 	certificates_release(&list);
 
 	if (err == ERR_OK && description->directory->level >= ROUTINE_RENEWAL_LEVEL)

@@ -116,6 +116,27 @@ static void published_keys_of_a_removed_member_do_not_count(void)
 	CHECK_EQUAL(cluster_revoke(DAVE, CLIENT(NEXT)), OUTCOME_DONE);
 }
 
+static void only_the_name_of_a_removed_member_is_revoked_without_votes(void)
+{
+	begin_with_member("6", CRATON__MEMBER_STAGE__MEMBER_REMOVED);
+	CHECK_EQUAL(cluster_revoke(DAVE, NODE(0)), OUTCOME_WAITS);
+	begin_with_member("7", CRATON__MEMBER_STAGE__MEMBER_INVITED);
+	CHECK_EQUAL(cluster_revoke(DAVE, NODE(0)), OUTCOME_WAITS);
+
+	begin_with_member("7", CRATON__MEMBER_STAGE__MEMBER_REMOVED);
+	CHECK_EQUAL(cluster_record(DAVE, NODE(PRESENT)), OUTCOME_DONE);
+	CHECK_EQUAL(cluster_revoke(DAVE, (struct holder){ "node:d", 0 }), OUTCOME_WAITS);
+	CHECK_EQUAL(cluster_revoke(DAVE, NODE(0)), OUTCOME_DONE);
+}
+
+static void another_nodes_key_under_a_removed_name_needs_votes(void)
+{
+	begin_with_member("7", CRATON__MEMBER_STAGE__MEMBER_REMOVED);
+	CHECK_EQUAL(cluster_record(DAVE, (struct holder){ "node:b", FOREIGN }), OUTCOME_DONE);
+	CHECK_EQUAL(cluster_record(DAVE, NODE(FOREIGN)), OUTCOME_DONE);
+	CHECK_EQUAL(cluster_revoke(DAVE, NODE(0)), OUTCOME_WAITS);
+}
+
 static void only_the_holder_of_a_revoked_name_renews_it_without_votes(void)
 {
 	struct holder erin = { "admin:erin", 30 }, next = { "admin:erin", 31 };
@@ -239,6 +260,8 @@ TESTS_WITH("store: approval renewal", NULL, cluster_end,
            SAY(next_key_of_a_revoked_member_needs_votes),
            SAY(published_keys_do_not_count_below_the_gate),
            SAY(published_keys_of_a_removed_member_do_not_count),
+           SAY(only_the_name_of_a_removed_member_is_revoked_without_votes),
+           SAY(another_nodes_key_under_a_removed_name_needs_votes),
            SAY(only_the_holder_of_a_revoked_name_renews_it_without_votes),
            SAY(revoking_a_published_key_needs_votes_under_any_name),
            SAY(revoking_a_hash_that_begins_like_a_nodes_needs_votes),
