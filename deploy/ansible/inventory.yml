@@ -7,7 +7,7 @@ nodes:
   vars:
     # For an HSM: [--module, FILE, --token, LABEL, --pin-file, FILE, --so-pin-file, FILE]
     craton_token_options: [--softhsm, --no-copying]
-    # For an HSM: [--through, a, --so-pin-file, FILE], with the SO PIN of a's token on the authority's host.
+    # For an HSM, or once the authority has left hsm-a: [--through, a, --so-pin-file, FILE], with the SO PIN of a's token on the authority's host.
     craton_member_options: []
 
 clients:

@@ -8,6 +8,7 @@ x-container: &container
   stop_grace_period: 30s
   environment:
     CRATON_AUTHORITY: /etc/craton/authority
+    CRATON_TOKEN_SO_PIN: "87654321"
 
 services:
   a:
@@ -28,6 +29,7 @@ services:
     volumes: ["shared:/etc/craton"]
     environment:
       CRATON_AUTHORITY: /etc/craton/authority
+      CRATON_TOKEN_SO_PIN: "87654321"
       CRATON_PIN: "123456"
       CRATON_SO_PIN: "12345678"
 

@@ -77,7 +77,7 @@ def join(world, node, harm):
 def leave(world, node, harm):
     """The cluster goes on with the others."""
     node.is_wanted = False
-    removal = world.hosts.administrator("remove", node.name, "--yes")
+    removal = world.hosts.administrator("remove", node.name, "--yes", "--keep-certificate")
     removal.start()
     harm.come(world, node, {OF_COMMAND: removal.repeat})
     removal.must_succeed()

@@ -1,5 +1,6 @@
 /* craton cluster show | set, and craton member set. */
 #include "common/base/terminal/prompt.h"
+#include "tools/admin/left_so_pin.h"
 #include "tools/cli/approval/approval.h"
 #include "common/base/path.h"
 #include "common/wire/levels.h"
@@ -206,6 +207,8 @@ static enum err check_releases(struct admin *admin, enum err err, struct complai
 ADMIN_COMMAND(cluster_upgrade_run)(struct admin *admin, const struct options *options,
                                    struct complaint *complaint)
 {
+	left_so_pin_warn(admin);
+
 	Craton__Reply *reply = NULL;
 	enum err err = admin_mutate(admin, REQUEST_FOR(cluster_upgrade, NULL), NULL, complaint);
 	if (err == ERR_OK || admin->codes.fault == CRATON__FAULT__FAULT_MALFORMED)

@@ -104,6 +104,8 @@
 	FLAG(json, "json", "print JSON; other text goes to stderr") \
 	VALUE(keep, "keep", "N", \
 	      "keep only the newest N backups of this cluster in the folder; default: all") \
+	FLAG(keep_certificate, "keep-certificate", \
+	     "do not revoke the member's certificates; for a host that joins again with its key") \
 	VALUE(key, "key", "FILE", "use this private key instead of a new one; mode 0600") \
 	VALUE(label, "label", "TEXT", "the token label; at most 32 bytes") \
 	FLAG(learner, "learner", "the member holds every key and serves, but does not vote") \

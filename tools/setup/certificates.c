@@ -4,7 +4,6 @@
 #include "common/pki/pair_files.h"
 #include "common/cryptoki/uri/uri.h"
 #include "common/base/id.h"
-#include "common/base/pin/pin_input.h"
 #include "common/base/text/format.h"
 #include "tools/setup/setup_private.h"
 #include "common/base/text/shell_word.h"
@@ -375,42 +374,12 @@ static enum err write_admin_conf(struct setup *setup, bool has_certificate)
 	                   strlen(text.text), 0600, false);
 }
 
-/* `craton member add` looks for it there, and by the serial number knows when it is of no use. */
-static enum err copy_so_pin(struct setup *setup)
-{
-	struct path file = setup_file(setup, "token.so-pin");
-	struct secret *pin = NULL;
-	if (!setup->is_softhsm || !path_exists(file))
-		return ERR_OK;
-	const CK_UTF8CHAR *serial = setup->report.token.serialNumber;
-	struct path text = path_format(
-		"[token]\nserial = %.*s\n",
-		(int)token_text_size(serial, sizeof setup->report.token.serialNumber), serial);
-	enum err err =
-		pin_input_read(&(struct pin_input){ .file = file.text, .form = PIN_FORM_EXACT },
-	                       &pin, &setup->complaint);
-	if (err == ERR_OK)
-		err = setup_write(setup,
-		                  path_format("%s/token-%s.so-pin", setup->authority_files.folder,
-		                              setup->name),
-		                  pin->data, pin->size, 0600, false);
-	if (err == ERR_OK)
-		err = setup_write(setup,
-		                  path_format("%s/token-%s.serial", setup->authority_files.folder,
-		                              setup->name),
-		                  text.text, strlen(text.text), 0600, false);
-	secret_destroy(pin);
-	return err;
-}
-
 static enum err write_admin(struct setup *setup)
 {
 	struct holder admin = locate_admin(setup);
 	enum err err = setup->is_founder ? setup_write_note(setup, NOTE_AUTHORITY,
 	                                                    setup->authority_files.folder)
 	                                 : ERR_OK;
-	if (err == ERR_OK)
-		err = copy_so_pin(setup);
 	if (err != ERR_OK || (setup->options->is_settings_only &&
 	                      path_exists(locate_in_authority(setup, "admin.conf"))))
 		return err;

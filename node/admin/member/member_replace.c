@@ -137,6 +137,24 @@ static bool is_same_field(ProtobufCBinaryData a, ProtobufCBinaryData b)
 	return a.len == b.len && (!a.len || memcmp(a.data, b.data, a.len) == 0);
 }
 
+/* The admission that follows needs this PIN, and by then the old member is gone for good. */
+static CK_RV verify_pin(const struct replace_request *request)
+{
+	const ProtobufCBinaryData *pin = &request->body->so_pin;
+	struct context *context = request->context;
+	if (!pin->len)
+		return CKR_OK;
+
+	const struct sponsor_terms terms = { { pin->data, pin->len }, "", context->deadline };
+	struct complaint why = { "" };
+	struct buf unused;
+	buf_init(&unused, ENROL_TEXT_SIZE_MAX);
+
+	enum err err = sponsor_answer_by_worker(context->node, nullptr, &terms, &unused, &why);
+	buf_finish(&unused);
+	return err == ERR_OK ? CKR_OK : admission_fail(context, err, &why);
+}
+
 /* Commits the replacement, if the old member's id and the new host's keys are still those that the
  * command's earlier dry run reported. The operator has confirmed only those. */
 static CK_RV commit_confirmed(struct replace_request *request, const Craton__Replacement *host)
@@ -153,6 +171,10 @@ static CK_RV commit_confirmed(struct replace_request *request, const Craton__Rep
 		              "%s has other keys than before, because `cratond join` was repeated "
 		              "there; repeat this command too",
 		              body->name);
+
+	CK_RV rv = verify_pin(request);
+	if (rv != CKR_OK)
+		return rv;
 
 	return replacement_commit(request->context, &request->state, request->old, &request->call);
 }

@@ -9,6 +9,7 @@ from setup_cases import await_code, end_node, find_node, join_node, place_node
 
 ADMIN = "--conf plant/admin.conf"
 SECOND_TOKEN_OPTIONS = "--no-copying --resident-check-interval 30s --allow-usb 1050:0030"
+SPONSOR = "--so-pin-file nodes/f/token.so-pin"
 FOUNDER = "-c nodes/f/cratond.conf"
 SPARE = f"craton spare create kept --dir spares --softhsm --pin-file dev/a/token.pin {SO_PIN} --from-so-pin-file nodes/f/token.so-pin --json {ADMIN}"
 
@@ -22,7 +23,7 @@ def give_second_token(w, name):
 def run_setup(w):
     w.succeed(f"cratond init {place_node(w, 'f')} {give_second_token(w, 'f')} {SECOND_TOKEN_OPTIONS} --authority plant --json")
     w.detached.append(find_node(w, "f"))
-    join_node(w, "g", f"{place_node(w, 'g')} {give_second_token(w, 'g')} {SECOND_TOKEN_OPTIONS}", ADMIN)
+    join_node(w, "g", f"{place_node(w, 'g')} {give_second_token(w, 'g')} {SECOND_TOKEN_OPTIONS}", f"{SPONSOR} {ADMIN}")
     for command in ("init", "join"):
         second_token = give_second_token(w, "h").replace("--resident-pin-file dev/a/token.pin", "--resident-no-pin")
         w.decline(f"cratond {command} {place_node(w, 'h')} {second_token}" + " --authority depot" * (command == "init"), "the second token has a PIN")
@@ -41,7 +42,7 @@ def replace_member(w, admission, options=""):
     shutil.rmtree(w.folder + "/nodes/g")
     join = w.start(f"cratond join {place_node(w, 'g')} --softhsm {options}")
     await_code(w, "g", join)
-    w.succeed(f"craton member replace g --address {{g}} --code-file g.code {admission} --json {ADMIN}")
+    w.succeed(f"craton member replace g --address {{g}} --code-file g.code {admission} --json {SPONSOR} {ADMIN}")
     join.record(when="replacement with " + admission)
     w.detached.append(find_node(w, "g"))
 
@@ -88,7 +89,7 @@ def run_new_domain(w):
     w.succeed(f"craton spare passed lent --serial 1 --domain {{domain}} --json {ADMIN}")
     w.fail(f"craton spare passed lent --serial 1 --domain {{old_domain}} {ADMIN}")
     w.prepare(f"craton spare remove lent {ADMIN}")
-    join_node(w, "g", "--dir nodes --name g --again --new-domain", f"--json {ADMIN}")
+    join_node(w, "g", "--dir nodes --name g --again --new-domain", f"--json {SPONSOR} {ADMIN}")
 
     w.fail(f"cratond domain retire --yes {FOUNDER}", "no backup")
     w.succeed(f"cratond domain retire --domain {{old_domain}} --force --yes --json {FOUNDER}")

@@ -64,10 +64,11 @@ def run_setup(w):
     w.succeed(f"cratond init {first} --json")
     w.detached.append(find_node(w, "p"))
     second = f"{place_node(w, 'q')} --softhsm"
-    join_node(w, "q", second, AUTHORITY)
+    sponsor = "--so-pin-file nodes/p/token.so-pin"
+    join_node(w, "q", second, f"{sponsor} {AUTHORITY}")
     end_node(w, "q")
     w.prepare(f"craton member remove q --yes {ADMIN}")
-    join_node(w, "q", second + " --again", ADMIN)
+    join_node(w, "q", second + " --again", f"{sponsor} {ADMIN}")
 
 
 def run_renewal(w):
@@ -116,6 +117,7 @@ def run_company_setup(w):
 def run_witness_setup(w):
     """The first host begins with the wrong command."""
     admin = "--conf site/admin.conf"
+    sponsor = "--so-pin-file nodes/k/token.so-pin"
     first = f"{place_node(w, 'k')} --softhsm --set sessions=4"
     mistaken = w.start(f"cratond join {first}")
     w.await_true("k shows its code, or ends", lambda: mistaken.read(".out") or mistaken.process.poll() is not None)
@@ -125,13 +127,13 @@ def run_witness_setup(w):
 
     w.succeed(f"cratond init {first} --authority site --again --json")
     w.detached.append(find_node(w, "k"))
-    join_node(w, "l", f"{place_node(w, 'l')} --softhsm --set sessions=4", admin)
+    join_node(w, "l", f"{place_node(w, 'l')} --softhsm --set sessions=4", f"{sponsor} {admin}")
 
     join = w.start(f"cratond join {place_node(w, 'm')} --witness --json")
     w.await_true("the witness shows its code, or ends", lambda: join.read(".out").endswith("\n") or join.process.poll() is not None)
     w.write("m.code", json.loads(join.read(".out"))["code"])
     w.prepare(f"craton member promote l {admin}")
-    w.succeed(f"craton member add m --address {{m}} --code-file m.code --json {admin}")
+    w.succeed(f"craton member add m --address {{m}} --code-file m.code --json {sponsor} {admin}")
     join.record()
     w.detached.append(find_node(w, "m"))
 

@@ -168,7 +168,7 @@ def replace_member(cluster, node):
     hosts = LoopbackHosts(cluster, None)
     node.end(signal.SIGKILL)
     cluster.exclude(node)
-    run([cluster.craton, "-c", cluster.conf_of_all(), "member", "remove", node.name, "--yes"])
+    run([cluster.craton, "-c", cluster.conf_of_all(), "member", "remove", node.name, "--yes", "--keep-certificate"])
     hosts.lose_disk(node)
     hosts.make_token(node)
 

@@ -53,7 +53,7 @@ begin_join() {
 
 # begin_add NAME ADDRESS: sets $add to a craton member add.
 begin_add() {
-	"$craton" member add "$1" --address "$2" --code-file "$dir/code" >"$dir/add.out" 2>&1 </dev/null &
+	"$craton" member add "$1" --address "$2" --code-file "$dir/code" --through a --so-pin-file "$nodes/a/token.so-pin" >"$dir/add.out" 2>&1 </dev/null &
 	add=$!
 	started+=("$add")
 }

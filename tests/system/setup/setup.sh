@@ -74,7 +74,14 @@ start_join() {
 	[ -s "$dir/code" ] || { cat "$dir/join.out"; fail "cratond join $*"; }
 	head -n 1 "$dir/code" >"$dir/code-only"
 }
-add_member() { "$craton" member add "$1" --address "127.0.0.1:${raft_ports[$1]}" --code-file "$dir/code-only" "${@:2}"; }
+
+# with_sponsor_pin COMMAND...: gives the command the SO PIN that --softhsm has chosen for the first member in admin.conf, unless the test has set another.
+with_sponsor_pin() {
+	local file
+	file=$nodes/$(sed -n '/^\[member /{s/^.member \(.*\).$/\1/p;q}' "${CRATON_AUTHORITY:-$authority}/admin.conf" 2>/dev/null)/token.so-pin
+	if [ -n "${CRATON_TOKEN_SO_PIN:-}" ] || [ ! -e "$file" ]; then "$@"; else CRATON_TOKEN_SO_PIN=$(<"$file") "$@"; fi
+}
+add_member() { with_sponsor_pin "$craton" member add "$1" --address "127.0.0.1:${raft_ports[$1]}" --code-file "$dir/code-only" "${@:2}"; }
 
 # add_node NAME OPTION...: cratond join and craton member add.
 add_node() {

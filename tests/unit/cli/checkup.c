@@ -204,6 +204,13 @@ static void authority_key_is_found_by_command_note_or_timer(void)
 	CHECK_LINES("authority_key!");
 }
 
+static void so_pin_in_the_authoritys_folder_is_an_error(void)
+{
+	prepare_cluster(NODES);
+	facts.left_so_pin = "/ca/token-a.so-pin";
+	CHECK_LINES("authority_key!");
+}
+
 static void missing_facts_are_unknown(void)
 {
 	prepare_cluster(NODES);
@@ -313,5 +320,6 @@ TESTS("cli: checkup", SAY(software_keys_and_missing_limits_only_warn),
       SAY(neglected_safeguards_are_errors), SAY(remains_of_a_former_domain_are_errors),
       SAY(failing_backup_job_is_an_error), SAY(timers_need_a_recent_run),
       SAY(authority_key_is_found_by_command_note_or_timer),
-      SAY(keys_that_applications_may_read_only_warn), SAY(missing_facts_are_unknown),
+      SAY(keys_that_applications_may_read_only_warn),
+      SAY(so_pin_in_the_authoritys_folder_is_an_error), SAY(missing_facts_are_unknown),
       SAY(no_check_passes_without_a_majority))

@@ -9,7 +9,6 @@
 #include "tests/unit/cli/runner.h"
 #include "common/cryptoki/cryptoki.h"
 #include <fcntl.h>
-#include <glob.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,7 +24,7 @@ static struct {
 	char address[64];
 	unsigned away_for; /* meetings in vain until the new host waits */
 	unsigned busy_for; /* requests of any kind without a majority */
-	unsigned admissions, removals, meetings_of_b;
+	unsigned admissions, removals, revocations, meetings_of_b;
 	bool is_enrolled, admits_spare;
 	bool is_classical, is_weaker;
 	bool loses_admission; /* the reply to it; the host runs its node from then on */
@@ -96,7 +95,6 @@ static void meet(struct fake_call *call, const char *node, Craton__Reply *reply)
 	reply->member_meet->is_post_quantum = !cluster.is_classical;
 	reply->member_meet->transport_key = fake_bytes(call, transport_key, sizeof transport_key);
 	reply->member_meet->token_label = text(call, node);
-	reply->member_meet->token_serial = text(call, "1234");
 	reply->member_meet->lower_level = text(call, cluster.is_weaker ? "user" : "");
 }
 
@@ -171,6 +169,10 @@ static void answer(void *context, struct fake_call *call, const Craton__Request 
 		cluster.stage = CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 		cluster.is_configured = false;
 		reply_member(call, reply);
+	} else if (request->body_case == CRATON__REQUEST__BODY_CERTIFICATE_REVOKE) {
+		CU_ASSERT_STRING_EQUAL(request->certificate_revoke->identity, "node:d");
+		CU_ASSERT_FALSE(cluster.is_configured);
+		cluster.revocations++;
 	} else {
 		cluster.exists = true;
 		if (request->body_case == CRATON__REQUEST__BODY_MEMBER_ADD)
@@ -327,52 +329,31 @@ static void given_pin_goes_to_no_second_member(void)
 	CU_ASSERT_EQUAL(cluster.admissions, 1);
 }
 
-static void given_pin_of_another_member_is_not_sent(void)
+static void given_pin_goes_to_another_member_only_if_that_is_named(void)
 {
 	reset();
-	CU_ASSERT_EQUAL(file_write(in_folder("token-b.so-pin"), "87654321", 8, 0600), ERR_OK);
-	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT),
-	                COMMAND_FAILED);
-	CU_ASSERT_PTR_NOT_NULL(strstr(said, "that of the token of b"));
-	CU_ASSERT_EQUAL(cluster.admissions, 0);
+	fake_node_stop(nodes[0]);
+	CHECK_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT),
+	            COMMAND_FAILED);
+	CHECK_EQUAL(cluster.admissions, 0);
 
-	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT,
-	                    "--through", "b"),
-	                COMMAND_OK);
-	unlink(in_folder("token-b.so-pin"));
+	CHECK_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT,
+	                "--through", "b"),
+	            COMMAND_OK);
+	nodes[0] = fake_node_start("a", in_folder("a"), answer, "hsm-a");
 }
 
 /* Meson runs each test in a session of its own, without a terminal to ask on. */
-static int add_with_stored_pin(const char *pin, const char *serial)
+static void so_pin_beside_the_settings_is_named_but_not_used(void)
 {
+	reset();
 	unsetenv("CRATON_TOKEN_SO_PIN");
-	CHECK_EQUAL(file_write(in_folder("token-a.serial"), serial, strlen(serial), 0600), ERR_OK);
-	CU_ASSERT(!pin ||
-	          file_write(in_folder("token-a.so-pin"), pin, strlen(pin), 0600) == ERR_OK);
-	return RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT);
-}
-
-static void stored_pin_of_another_token_uses_up_no_try(void)
-{
-	reset();
-	CHECK_EQUAL(add_with_stored_pin("87654321", "[token]\nserial = 5678\n"), COMMAND_FAILED);
+	CHECK_EQUAL(file_write(in_folder("token-a.so-pin"), "87654321", 8, 0600), ERR_OK);
+	CHECK_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT),
+	            COMMAND_FAILED);
 	CHECK_EQUAL(cluster.admissions, 0);
-	CU_ASSERT_PTR_NOT_NULL(strstr(said, "token-a.so-pin is not tried"));
-	CHECK_EQUAL(add_with_stored_pin(NULL, "[token]\nserial = 1234\n"), COMMAND_OK);
-	CHECK_EQUAL(unlink(in_folder("token-a.so-pin")) + unlink(in_folder("token-a.serial")), 0);
-}
-
-static void wrong_stored_pin_is_named_and_never_tried_again(void)
-{
-	glob_t aside;
-	reset();
-	CHECK_EQUAL(add_with_stored_pin("00000000", ""), COMMAND_FAILED);
-	CU_ASSERT_PTR_NOT_NULL(strstr(said, "token-a.so-pin)"));
-	CHECK_EQUAL(add_with_stored_pin(NULL, ""), COMMAND_FAILED);
-	CHECK_EQUAL(cluster.admissions, 1);
-	CU_ASSERT_EQUAL_FATAL(glob(in_folder("token-a.so-pin.old-*"), 0, NULL, &aside), 0);
-	CHECK_EQUAL(unlink(aside.gl_pathv[0]) + unlink(in_folder("token-a.serial")), 0);
-	globfree(&aside);
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, in_folder("token-a.so-pin")));
+	CHECK_EQUAL(unlink(in_folder("token-a.so-pin")), 0);
 }
 
 static void a_token_with_the_keys_is_not_admitted(void)
@@ -411,6 +392,17 @@ static void invited_member_leaves_without_advice_about_its_token(void)
 	cluster.exists = true;
 	CHECK_EQUAL(RUN("remove", "d", "--yes"), COMMAND_OK);
 	CU_ASSERT_PTR_NULL(strstr(said, "erase"));
+	CHECK_EQUAL(cluster.revocations, 0);
+}
+
+static void removal_keeps_the_certificate_on_request(void)
+{
+	reset();
+	cluster.exists = cluster.is_configured = true;
+	cluster.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
+	CHECK_EQUAL(RUN("remove", "d", "--yes", "--keep-certificate"), COMMAND_OK);
+	CHECK_EQUAL(cluster.removals, 1);
+	CHECK_EQUAL(cluster.revocations, 0);
 }
 
 static void a_member_is_removed_once(void)
@@ -421,14 +413,14 @@ static void a_member_is_removed_once(void)
 	CU_ASSERT_EQUAL(RUN("remove", "d", "--yes"), COMMAND_OK);
 	CU_ASSERT_PTR_NOT_NULL(
 		strstr(said, "in tokens.md), unless it joins again or becomes a spare\n"));
-	CU_ASSERT_PTR_NOT_NULL(strstr(said, "run `craton certificate revoke node:d -c /"));
-	CU_ASSERT_PTR_NOT_NULL(strstr(said, "`\nd: id 4, hsm-d:7410, removed\n"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "\nd: id 4, hsm-d:7410, removed\n"));
+	CHECK_EQUAL(cluster.revocations, 1);
 	CU_ASSERT_EQUAL(RUN("remove", "d", "--yes", "--json"), COMMAND_OK);
 	CU_ASSERT_STRING_EQUAL(
 		strchr(said, '{'),
 		"{\"id\":4,\"name\":\"d\",\"address\":\"hsm-d:7410\",\"client_address\":\"\","
 		"\"role\":\"removed\",\"stays_learner\":false,"
-		"\"configured\":false,\"revoked\":false,\"witness\":false,\"waits_for\":\"\"}\n");
+		"\"configured\":false,\"revoked\":true,\"witness\":false,\"waits_for\":\"\"}\n");
 	CU_ASSERT_EQUAL(cluster.removals, 1);
 	CU_ASSERT_EQUAL(RUN("remove", "x", "--yes"), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(RUN("promote", "d"), COMMAND_FAILED);
@@ -550,46 +542,15 @@ static void wrong_options_send_no_change(void)
 	CU_ASSERT_FALSE(cluster.exists);
 }
 
-static bool replace_stored_pin(struct complaint *why)
-{
-	struct admin admin = { .config.file = conf };
-	struct sponsor_token token = {
-		.node = "a", .label = "hsm-a", .level = "", .folder = "", .is_pin_stored = true
-	};
-	struct secret *pin = secret_create("00000000", 8);
-	enum err err = complain(why, ERR_REFUSED, "the SO PIN is wrong");
-
-	bool is_tried = sponsor_token_replace_pin(&admin, &token, &pin, &err, why);
-	secret_destroy(pin);
-	return is_tried;
-}
-
-static void expect_second_try(void)
-{
-	CHECK_EQUAL(replace_stored_pin(&(struct complaint){ "" }), true);
-}
-
-static void expect_no_second_try(void)
-{
-	struct complaint why = { "" };
-	CHECK_EQUAL(replace_stored_pin(&why), false);
-	CU_ASSERT_PTR_NOT_NULL(strstr(why.text, "has just refused that PIN"));
-}
-
-static void typed_pin_is_tried_only_if_it_differs_from_the_refused_one(void)
-{
-	CU_ASSERT_TRUE(runner_call_on_terminal(expect_no_second_try, "00000000"));
-	CU_ASSERT_TRUE(runner_call_on_terminal(expect_second_try, "87654321"));
-}
-
 TESTS_WITH("cli member", start_nodes, stop_nodes,
            SAY(progress_follows_from_record_and_configuration),
            SAY(add_returns_when_the_node_is_a_member),
            SAY(add_goes_on_when_the_reply_to_the_admission_is_lost),
            SAY(no_key_is_given_for_another_fingerprint), SAY(a_wrong_so_pin_is_tried_once),
-           SAY(given_pin_goes_to_no_second_member), SAY(given_pin_of_another_member_is_not_sent),
-           SAY(stored_pin_of_another_token_uses_up_no_try),
-           SAY(wrong_stored_pin_is_named_and_never_tried_again),
+           SAY(given_pin_goes_to_no_second_member),
+           SAY(given_pin_goes_to_another_member_only_if_that_is_named),
+           SAY(so_pin_beside_the_settings_is_named_but_not_used),
+           SAY(removal_keeps_the_certificate_on_request),
            SAY(invited_member_leaves_without_advice_about_its_token),
            SAY(a_token_with_the_keys_is_not_admitted),
            SAY(admission_warns_of_a_classical_connection), SAY(a_member_is_removed_once),
@@ -599,5 +560,4 @@ TESTS_WITH("cli member", start_nodes, stop_nodes,
            SAY(no_key_is_given_for_a_short_fingerprint),
            SAY(spare_gets_the_pin_only_for_its_whole_fingerprint), SAY(admission_wipes_the_so_pin),
            SAY(spare_admission_fails_if_the_keys_cannot_be_written),
-           SAY(wrong_options_send_no_change),
-           SAY(typed_pin_is_tried_only_if_it_differs_from_the_refused_one))
+           SAY(wrong_options_send_no_change))

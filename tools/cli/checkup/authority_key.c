@@ -3,6 +3,7 @@
  * (common/pki/authority_note.h), and the host on which the authority's timer has run. */
 #include "common/base/terminal/advice.h"
 #include "common/base/text/shell_word.h"
+#include "tools/admin/left_so_pin.h"
 #include "tools/cli/checkup/checkup_private.h"
 #include <string.h>
 
@@ -72,6 +73,10 @@ static void check_host(struct checkup *checkup, const struct view_member *member
 
 void checkup_check_authority_key(struct checkup *checkup)
 {
+	if (checkup->facts->left_so_pin)
+		checkup_add_line(checkup, CHECKUP_ERROR, LEFT_SO_PIN_REMEDY, LEFT_SO_PIN_TEXT,
+		                 checkup->facts->left_so_pin);
+
 	if (checkup->view->is_standalone) {
 		CHECKUP_PASS(checkup,
 		             "a standalone server keeps the authority's key, so root on this "

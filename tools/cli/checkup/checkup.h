@@ -43,6 +43,9 @@ struct checkup_facts {
 
 	/* The path of the authority's key on this host, or NULL if it was not found. */
 	const char *local_key;
+
+	/* The path of a token's SO PIN in the authority's folder, or NULL if none was found. */
+	const char *left_so_pin;
 };
 
 /* Receives one line, which is valid only during the call. */

@@ -4,6 +4,7 @@
 #include "common/base/path.h"
 #include "common/pki/authority.h"
 #include "common/status/standalone.h"
+#include "tools/admin/left_so_pin.h"
 #include "tools/cli/checkup/checkup.h"
 #include "tools/cli/slot/slots.h"
 #include "tools/cli/status.h"
@@ -135,6 +136,17 @@ static void fetch_replies(struct admin *admin, struct checkup_replies *replies)
 	(void)admin_read(admin, REQUEST_FOR(slot_list, &slots), &replies->slots, &ignored);
 }
 
+/* Looks beside the settings, and beside the authority's key if this host has that. */
+static struct path find_left_so_pin(const struct admin *admin, const char *local_key)
+{
+	struct path found = { "" };
+	if (admin->config.file)
+		found = left_so_pin_find(path_parent(admin->config.file).text);
+	if (!*found.text && local_key)
+		found = left_so_pin_find(path_parent(local_key).text);
+	return found;
+}
+
 static enum err run_checks(struct admin *admin, const struct cluster_status *status,
                            const char *local_key, struct complaint *complaint)
 {
@@ -152,6 +164,9 @@ static enum err run_checks(struct admin *admin, const struct cluster_status *sta
 
 	struct checkup_facts facts = { view, upkeep, .host = host_mark_machine(),
 		                       .local_key = local_key };
+	struct path so_pin = find_left_so_pin(admin, local_key);
+	if (*so_pin.text)
+		facts.left_so_pin = so_pin.text;
 	if (replies.slots && !admin->is_stale)
 		facts.slots = replies.slots->slot_list;
 	enum err err = show_checks(&facts);

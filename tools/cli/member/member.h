@@ -83,9 +83,11 @@ struct member_task {
 	/* The lower protection level that the operator has accepted already, or an empty string. */
 	char accepted_level[16];
 
-	/* The member whose token gets a PIN that was given by a file or a variable, once it is
-	 * chosen. */
+	/* The member whose token gets the PIN, once the command is bound to one. */
 	struct member_mark sponsor;
+
+	/* The sponsor's PIN if member_replace has read it already, and otherwise NULL. */
+	struct secret *sponsor_pin;
 
 	/* True while member_replace runs. Its event records the host's certificate. */
 	bool is_replacing;
@@ -191,41 +193,47 @@ struct sponsor_token {
 	 */
 	const char *classical_peer;
 
-	/*
-	 * The serial number of the sponsor's token, and the folder of that node's settings. Each is
-	 * empty if it is not known.
-	 */
-	const char *serial, *folder;
-
-	/*
-	 * sponsor_token_prepare sets this if it took the PIN from token-NODE.so-pin, a file that
-	 * the operator did not name.
-	 */
-	bool is_pin_stored;
+	/* The folder of the sponsor's settings, or an empty string if it is not known. */
+	const char *folder;
 };
+
+/* Describes the token of the node `sponsor`, which has met the host of `applicant`. */
+struct sponsor_token sponsor_token_describe(const char *sponsor, const char *applicant,
+                                            const Craton__MemberMeetReply *met);
+
+/* Has the operator accept a lower protection level, and warns of a connection without ML-KEM. */
+[[nodiscard]] enum err sponsor_token_confirm(const struct options *options,
+                                             const struct sponsor_token *token,
+                                             struct complaint *complaint);
+
+/* ---- sponsor_pin.c */
+
+/* Returns true if an option or a variable gives the PIN of the sponsor's token. */
+bool sponsor_pin_is_given(const struct options *options);
+
+/*
+ * Returns the first serving member with a token, other than `applicant`, for which the command has
+ * a PIN without asking. Returns NULL if there is none.
+ */
+const struct client_member *sponsor_choose(struct admin *admin, const struct options *options,
+                                           const char *applicant);
 
 /*
  * Obtains the PIN that the sponsor's token needs to hand over the domain keys. That is the SO PIN,
- * or the user PIN if the token's level is not "trusted". Before that it has the operator accept a
- * lower protection level, and warns of a connection without ML-KEM.
+ * or the user PIN if the token's level is not "trusted". The caller destroys `*pin`.
  *
- * The PIN comes from the first of a file that an option names, $CRATON_TOKEN_SO_PIN,
- * token-NODE.so-pin beside the settings, and the terminal. The stored file is skipped if
- * token-NODE.serial names another token. Without --through, a given PIN is refused if it is the
- * stored PIN of another node. The caller destroys `*pin`.
+ * The sources are, in this order: a file that an option names, $CRATON_TOKEN_SO_PIN,
+ * /etc/craton/NODE/token.so-pin if the sponsor runs on this host, and the terminal. Without
+ * --through, the first two are refused unless the sponsor is the first member of the settings,
+ * apart from the applicant.
  */
-enum err sponsor_token_prepare(struct admin *admin, const struct options *options,
-                               struct sponsor_token *token, struct secret **pin,
-                               struct complaint *complaint);
+[[nodiscard]] enum err sponsor_pin_read(const struct admin *admin, const struct options *options,
+                                        const struct sponsor_token *token, struct secret **pin,
+                                        struct complaint *complaint);
 
-/*
- * Handles a wrong PIN, after a request with `*pin` has returned `*err`. It adds the PIN's origin to
- * the complaint. If the PIN came from the stored file, it renames that file and asks for the PIN on
- * the terminal. Returns true if `*pin` is then a different PIN, with which the caller repeats the
- * request.
- */
-bool sponsor_token_replace_pin(struct admin *admin, struct sponsor_token *token,
-                               struct secret **pin, enum err *err, struct complaint *complaint);
+/* If `complaint` says that `pin` is wrong, adds where it came from and where it went. */
+void sponsor_pin_explain(const struct admin *admin, const struct sponsor_token *token,
+                         const struct secret *pin, struct complaint *complaint);
 
 /* ---- move_check.c */
 

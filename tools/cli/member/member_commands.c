@@ -2,10 +2,12 @@
  * that the cluster keeps and then follows by itself, so a command that was ended may be repeated.
  */
 #include "common/base/crypto/fingerprint.h"
+#include "common/base/path.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/quantity.h"
 #include "tools/cli/audit/flush.h"
 #include "tools/cli/credentials/lifetime.h"
+#include "tools/cli/credentials/records.h"
 #include "tools/cli/member/member.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -74,6 +76,7 @@ static enum err run_task(struct admin *admin, const struct options *given, membe
 
 	reply_free(task.list);
 	secret_destroy(task.code);
+	secret_destroy(task.sponsor_pin);
 	pki_certificates_free(task.chain);
 	return err;
 }
@@ -304,11 +307,30 @@ static void member_removal_advise(const Craton__Member *member)
 		        "every backup: remove them (see \"Clearing a token\" in tokens.md), unless "
 		        "it joins again or becomes a spare\n",
 		        name);
-	if (member->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED && !member->is_revoked)
-		fprintf(stderr,
-		        "craton: the certificate of %s stays valid; if its host was lost or "
-		        "captured, run `craton certificate revoke node:%s`\n",
-		        name, name);
+}
+
+/* This must wait until the member has left the Raft configuration. Until then, the majority may
+ * depend on it. */
+static enum err revoke_removed(struct member_task *task, struct complaint *complaint)
+{
+	const char *name = task->options->operand;
+	const Craton__Member *latest = member_find(task->list->member_list, name);
+	if (latest && latest->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED)
+		return ERR_OK; /* The name belongs to a new member by now. */
+
+	struct path identity = path_format("node:%s", name);
+	Craton__CertificateInfo target = CRATON__CERTIFICATE_INFO__INIT;
+	target.identity = identity.text;
+	enum err err = records_revoke(task->admin, &target, complaint);
+	if (err != ERR_OK)
+		return complain(complaint, err,
+		                "%s is removed, but its certificates are not revoked until this "
+		                "command is repeated: %s",
+		                name, complaint->text);
+
+	json_put_bool(json_result(), "revoked", true);
+	fprintf(stderr, "craton: the certificates of %s are revoked\n", name);
+	return ERR_OK;
 }
 
 static enum err confirm_removal(const Craton__Member *member, struct complaint *complaint)
@@ -359,11 +381,20 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 		audit_flush_members(task->admin);
 	if (err == ERR_OK && is_present)
 		err = change(task, REQUEST_FOR(member_remove, &body), &id, complaint);
-	if (err == ERR_OK) {
-		member_removal_advise(member);
-		member_settings_remove(task, name);
-	}
-	return err == ERR_OK ? await_and_show(task, MEMBER_LEAVES, id, complaint) : err;
+	if (err != ERR_OK)
+		return err;
+
+	/* A withdrawn invitation may be a mistyped one, and the host still needs its certificate.
+	 */
+	bool revokes = member->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED &&
+	               !member->is_revoked && !task->options->keep_certificate;
+	member_removal_advise(member);
+	member_settings_remove(task, name);
+
+	err = member_await(task, MEMBER_LEAVES, name, id, complaint);
+	if (err == ERR_OK && revokes)
+		err = revoke_removed(task, complaint);
+	return err == ERR_OK ? show(task, id, complaint) : err;
 }
 
 ADMIN_COMMAND(member_remove_run)(struct admin *admin, const struct options *options,

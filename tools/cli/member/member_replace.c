@@ -27,6 +27,9 @@ struct replace_job {
 	/* These are set once the operator has seen the warnings about each side. */
 	bool is_loss_confirmed, is_host_confirmed;
 
+	/* The member that has answered the last trial. */
+	const struct client_member *sponsor;
+
 	/* The id of the new member, once a node has reported it. */
 	uint64_t new_id;
 };
@@ -102,16 +105,25 @@ static void warn_of_host(const struct replace_job *job, const Craton__MemberRepl
 		        "key\n",
 		        job->name);
 
-	if (job->old->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
-		return;
-	if (job->old->is_witness && !trial->host->is_witness)
-		fprintf(stderr,
-		        "craton: warning: %s was a witness, but the new host has a token, which "
-		        "will hold the domain keys\n",
-		        job->name);
-	if (!job->old->is_witness && trial->host->is_witness)
+	bool had_token = job->old->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED &&
+	                 !job->old->is_witness;
+	if (had_token && trial->host->is_witness)
 		fprintf(stderr, "craton: warning: %s had a token, but the new host is a witness\n",
 		        job->name);
+}
+
+/* A witness's place may not be meant for the domain keys. */
+static enum err confirm_token(const struct replace_job *job, const Craton__MemberMeetReply *host,
+                              struct complaint *complaint)
+{
+	if (!job->old->is_witness || host->is_witness)
+		return ERR_OK;
+
+	fprintf(stderr,
+	        "craton: warning: %s was a witness, but the new host has a token, which will hold "
+	        "the domain keys\n",
+	        job->name);
+	return job->task->options->yes ? ERR_OK : prompt_yes("Admit it? (yes/no)", complaint);
 }
 
 /* Asks all questions of the admission now, while a refusal still leaves the cluster unchanged. */
@@ -128,7 +140,8 @@ static enum err confirm_host(struct replace_job *job, const Craton__MemberReplac
 		return err;
 
 	warn_of_host(job, trial);
-	if (!trial->needs_code && host->is_enrolled && !task->options->yes)
+	err = confirm_token(job, host, complaint);
+	if (err == ERR_OK && !trial->needs_code && host->is_enrolled && !task->options->yes)
 		err = prompt_yes(
 			"The host shows neither a code nor a fingerprint, so it could be a "
 			"copy of the old one. Is it yours? (yes/no)",
@@ -142,6 +155,24 @@ static enum err confirm_host(struct replace_job *job, const Craton__MemberReplac
 
 	snprintf(task->accepted_level, sizeof task->accepted_level, "%s", lower.level);
 	job->is_host_confirmed = true;
+	return ERR_OK;
+}
+
+/* Reads the PIN that the admission will need, and binds the command to the sponsor. */
+static enum err read_sponsor_pin(struct replace_job *job, const struct sponsor_token *token,
+                                 struct complaint *complaint)
+{
+	struct member_task *task = job->task;
+	if (task->sponsor_pin)
+		return ERR_OK;
+
+	enum err err = sponsor_pin_read(task->admin, task->options, token, &task->sponsor_pin,
+	                                complaint);
+	if (err != ERR_OK)
+		return err;
+
+	task->admin->only = job->sponsor;
+	snprintf(task->sponsor.name, sizeof task->sponsor.name, "%s", job->sponsor->name);
 	return ERR_OK;
 }
 
@@ -161,6 +192,10 @@ static enum err send_replacement(const struct replace_job *job, Craton__MemberRe
 	if (task->code)
 		body->code = (ProtobufCBinaryData){ task->code->size, task->code->data };
 
+	struct secret *pin = task->sponsor_pin;
+	if (pin && !body->is_trial)
+		body->so_pin = (ProtobufCBinaryData){ pin->size, pin->data };
+
 	return admin_read(task->admin, REQUEST_FOR(member_replace, body), out, complaint);
 }
 
@@ -178,6 +213,11 @@ static enum err commit_replacement(struct replace_job *job, const Craton__Member
 		err = member_code_certify(job->task, job->name, trial->host, &certificate,
 		                          complaint);
 
+	struct sponsor_token token = sponsor_token_describe(job->sponsor->name, job->name,
+	                                                    trial->host);
+	if (err == ERR_OK && (trial->needs_code || !trial->host->is_enrolled))
+		err = read_sponsor_pin(job, &token, complaint);
+
 	Craton__MemberReplace body = CRATON__MEMBER_REPLACE__INIT;
 	body.tls_key = trial->tls_key;
 	body.transport_key = trial->host->transport_key;
@@ -186,6 +226,8 @@ static enum err commit_replacement(struct replace_job *job, const Craton__Member
 		err = send_replacement(job, &body, NULL, complaint);
 	buf_finish(&certificate);
 
+	if (err == ERR_REFUSED && job->task->sponsor_pin)
+		sponsor_pin_explain(admin, &token, job->task->sponsor_pin, complaint);
 	if (err == ERR_REFUSED && admin->codes.waiting_act && job->waits_for_votes)
 		return act_await(admin, admin->codes.waiting_act, "nothing was changed",
 		                 member_task_get_deadline(job->task), complaint);
@@ -240,6 +282,8 @@ static enum err run_trial(struct replace_job *job, Craton__Reply **out, struct c
 	body.is_trial = true;
 
 	enum err err = send_replacement(job, &body, out, complaint);
+	job->sponsor = &job->task->admin->config.members[job->task->admin->member];
+
 	bool is_pending = err == ERR_OK ? !(*out)->member_replace->new_id : retry_is_transient(err);
 	if (!is_pending)
 		return err;
@@ -253,6 +297,12 @@ static struct retry_result attempt_step(void *data, size_t unused, struct compla
 	struct replace_job *job = data;
 	Craton__Reply *reply = NULL;
 	(void)unused;
+
+	struct admin *admin = job->task->admin;
+	if (!job->task->options->through && !job->task->sponsor_pin) {
+		admin->only = nullptr;
+		admin->only = sponsor_choose(admin, job->task->options, job->name);
+	}
 
 	enum err err = run_trial(job, &reply, complaint);
 	if (err == ERR_OK)

@@ -117,7 +117,7 @@ static enum err record_check(struct admin *admin, const Craton__Status *body,
 		at++;
 	if (at == body->n_spares)
 		return complain(complaint, ERR_NOT_FOUND,
-		                "the cluster knows no spare token %s; see craton spare list",
+		                "the cluster knows no spare token %s; see `craton spare list`",
 		                options->operand);
 	Craton__SpareToken token = *body->spares[at];
 	if (!options->serial || strcmp(options->serial, token.serial) != 0)
@@ -226,19 +226,28 @@ static enum err take_keys(struct admin *admin, const struct options *options,
 	Craton__Reply *reply = NULL;
 	struct secret *pin = NULL;
 	admin->only = &admin->config.members[admin->member];
-	const char *classical_peer = admin->is_classical ? "this host" : NULL;
-	struct sponsor_token token = { admin->only->name, met->token_label, met->token_level,
-		                       met->token->name,  met->lower_level, classical_peer,
-		                       met->token_serial, met->node_folder, false };
-	enum err err = sponsor_token_prepare(admin, options, &token, &pin, complaint);
+	const struct sponsor_token token = {
+		.node = admin->only->name,
+		.label = met->token_label,
+		.level = met->token_level,
+		.applicant = met->token->name,
+		.lower_level = met->lower_level,
+		.classical_peer = admin->is_classical ? "this host" : nullptr,
+		.folder = met->node_folder,
+	};
+
+	enum err err = sponsor_token_confirm(options, &token, complaint);
+	if (err == ERR_OK)
+		err = sponsor_pin_read(admin, options, &token, &pin, complaint);
 	if (err != ERR_OK && strstr(complaint->text, "pin-file FILE"))
 		complaint_set(complaint,
 		              "%s. With `craton spare create`, that option begins with --from-",
 		              complaint->text);
 
-	for (bool is_due = err == ERR_OK; is_due;
-	     is_due = sponsor_token_replace_pin(admin, &token, &pin, &err, complaint))
+	if (err == ERR_OK)
 		err = send_admission(admin, text, pin, met->lower_level, &reply, complaint);
+	if (err == ERR_REFUSED && pin)
+		sponsor_pin_explain(admin, &token, pin, complaint);
 
 	/* The approval is for the transport key, which ends with the other command. So this one
 	 * waits, and cannot be repeated later. */
@@ -259,21 +268,31 @@ static enum err take_keys(struct admin *admin, const struct options *options,
 	return err;
 }
 
-/* The keys are given by then, so that nothing here is an error of the command. */
-static void note_spare(struct admin *admin, Craton__SpareToken *spare)
+/* If the answer is carried by hand, this command does not learn whether the token has imported it.
+ * That is no error. */
+static enum err note_spare(struct admin *admin, Craton__SpareToken *spare,
+                           struct complaint *complaint)
 {
 	struct complaint why = { "" };
-	enum err err = armour_await_enrolled()
-	                       ? spare_set(admin, spare, false, &why)
-	                       : complain(&why, ERR_CLOSED, "the enrolment was not confirmed");
-	if (err == ERR_OK)
-		fprintf(stderr, "The cluster knows spare token %s from now on.\n", spare->name);
-	else
+	struct path advice = path_format("craton spare add %s --label %s --serial %s", spare->name,
+	                                 shell_word_quote(spare->label).text,
+	                                 shell_word_quote(spare->serial).text);
+	if (!armour_await_enrolled()) {
 		fprintf(stderr,
-		        "The cluster does not know of spare token %s (%s). If it is enrolled, run: "
-		        "craton spare add %s --label %s --serial %s\n",
-		        spare->name, why.text, spare->name, shell_word_quote(spare->label).text,
-		        shell_word_quote(spare->serial).text);
+		        "The cluster does not know of spare token %s (the enrolment was not "
+		        "confirmed). If it is enrolled, run: %s\n",
+		        spare->name, advice.text);
+		return ERR_OK;
+	}
+
+	enum err err = spare_set(admin, spare, false, &why);
+	if (err != ERR_OK)
+		return complain(complaint, err,
+		                "spare token %s is enrolled, but not recorded (%s). Run: %s",
+		                spare->name, why.text, advice.text);
+
+	fprintf(stderr, "The cluster knows spare token %s from now on.\n", spare->name);
+	return ERR_OK;
 }
 
 static enum err admit(struct admin *admin, const struct options *options, const struct buf *text,
@@ -289,7 +308,7 @@ static enum err admit(struct admin *admin, const struct options *options, const 
 	if (err == ERR_OK)
 		err = take_keys(admin, options, text, met, complaint);
 	if (err == ERR_OK)
-		note_spare(admin, met->token);
+		err = note_spare(admin, met->token, complaint);
 	reply_free(reply);
 	return err;
 }
