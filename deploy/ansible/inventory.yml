@@ -6,7 +6,7 @@ nodes:
     hsm-c: {craton_name: c}
   vars:
     # For an HSM: [--module, FILE, --token, LABEL, --pin-file, FILE, --so-pin-file, FILE]
-    craton_token_options: [--softhsm, --no-copying]
+    craton_token_options: [--softhsm]
     # For an HSM, or once the authority has left hsm-a: [--through, a, --so-pin-file, FILE], with the SO PIN of a's token on the authority's host.
     craton_member_options: []
 

@@ -13,15 +13,15 @@ x-container: &container
 services:
   a:
     <<: *container
-    command: [init, a, --no-copying]
+    command: [init, a]
     volumes: ["shared:/etc/craton", "a:/var/lib/craton"]
   b:
     <<: *container
-    command: [join, b, --no-copying]
+    command: [join, b]
     volumes: ["shared:/etc/craton", "b:/var/lib/craton"]
   c:
     <<: *container
-    command: [join, c, --no-copying]
+    command: [join, c]
     volumes: ["shared:/etc/craton", "c:/var/lib/craton"]
   client:
     <<: *container

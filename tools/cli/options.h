@@ -8,7 +8,7 @@
 
 #define OPTIONS(FLAG, VALUE, LIST) \
 	VALUE(accept_level, "accept-level", "NAME", \
-	      "admit a token with this lower protection level; user or adopted") \
+	      "admit a token with this lower protection level; user, revealing or adopted") \
 	LIST(add, "add", "WHO[,WHO...]", \
 	     "admit these clients, or change their rights; client:NAME or user:NAME, optionally " \
 	     "with =all, =use or =sign") \
@@ -132,7 +132,8 @@
 	VALUE(new_passphrase_file, "new-passphrase-file", "FILE", \
 	      "read the new passphrase from this file; mode 0600, default: ask") \
 	VALUE(new_pin_file, "new-pin-file", "FILE", "read the new PIN from this file; mode 0600") \
-	FLAG(no_copying, "no-copying", "switch off SoftHSM's mechanisms that copy bytes of a key") \
+	FLAG(no_copying, "no-copying", \
+	     "switch off the copying mechanisms in an older SoftHSM token") \
 	FLAG(no_server, "no-server", "let calls fail at once while no node answers") \
 	VALUE(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3") \
 	FLAG(not_extractable, "not-extractable", \

@@ -74,7 +74,7 @@ class Adviser:
             return []
 
         sponsor = self.dice.choice(self.cluster.nodes)
-        return ["--softhsm", "--no-copying", "--pin-file", self.tokens.folder + "/pin", "--so-pin-file", self.tokens.folder + "/so-pin",
+        return ["--softhsm", "--pin-file", self.tokens.folder + "/pin", "--so-pin-file", self.tokens.folder + "/so-pin",
                 "--through", sponsor.name, "--from-so-pin-file", sponsor.path("token.so-pin")]
 
     def check_killed(self, verb, host):
