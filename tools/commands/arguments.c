@@ -255,6 +255,8 @@ bool arguments_parse(int argc, char **argv, FILE *messages, struct options *out)
 	out->domain.pin_fd = out->pin_fd ? (int)strtol(out->pin_fd, NULL, 10) : -1;
 	out->domain.backup = out->restore.backup = out->line.operands[0];
 	out->setup.address = out->restore.address;
+	out->setup.accept_level = out->domain.accept_level;
+	out->setup.is_yes = out->restore.is_yes;
 	out->setup.has_level = out->domain.has_level = out->level != NULL;
 	out->domain.is_new_domain = out->setup.is_new_domain;
 	out->domain.domain = out->setup.spare_domain;

@@ -200,7 +200,8 @@ static const struct option option_rows[] = {
 	ROW(setup.is_softhsm, "softhsm", NULL,
 	    "create a SoftHSM token with random PINs; for evaluation, or beside a second token"),
 	ROW(setup.forbids_copying, "no-copying", NULL,
-	    "with --softhsm: switch off the mechanisms that copy bytes of a key"),
+	    "switch off the copying mechanisms in an existing --softhsm token; a new one lacks "
+	    "them"),
 	ROW(setup.is_witness, "witness", NULL,
 	    "join without a token; the node only votes and stores the log"),
 	LIST(standalone.pin_files, "pin-file", "FILE",
@@ -278,8 +279,8 @@ static const struct option option_rows[] = {
 	    "with --from, read that token's SO PIN from this file"),
 	ROW(domain.fingerprint, "fingerprint", "TEXT",
 	    "the fingerprint of the other token's transport key"),
-	ROW(domain.accept_level, "accept-level", "user|adopted",
-	    "admit a token with this lower protection level"),
+	ROW(domain.accept_level, "accept-level", "user|revealing|adopted",
+	    "accept a token with this lower protection level"),
 	ROW(domain.is_waiting, "wait", NULL,
 	    "wait for craton member admit without a limit; for a stdin that is /dev/null"),
 	ROW(domain.is_json, "json", NULL, "print JSON; other text goes to stderr"),
@@ -350,7 +351,8 @@ static const struct option option_rows[] = {
 static const struct command command_rows[] = {
 	{ "", NULL, "config check background", "run the node of -c FILE", NULL, false, run_node },
 	{ "init", NULL,
-	  SETUP " again authority admin admin-certificate admin-key keep-destroyed settings-only",
+	  SETUP " accept-level yes again authority admin admin-certificate admin-key "
+	        "keep-destroyed settings-only",
 	  "set up the first node of a new cluster",
 	  "Writes /etc/craton/NAME and the authority's folder, creates the domain keys in the "
 	  "token, and starts the service.\n" REPEATABLE,
@@ -364,7 +366,7 @@ static const struct command command_rows[] = {
 	  false, run_join },
 	{ "standalone", NULL,
 	  "module token slot user keys new-keys backup spare restore replace stop force softhsm "
-	  "dir pin-file so-pin-file from-so-pin-file slot-pin-file level environment "
+	  "dir pin-file so-pin-file from-so-pin-file slot-pin-file level accept-level environment "
 	  "init-arguments set allow allow-usb resident-no-pin resident-check-interval port "
 	  "client-port http-port",
 	  "set up one server with its HSMs, or add a token, key or user",
@@ -406,7 +408,7 @@ static const struct command command_rows[] = {
 	  false, extract_run },
 	{ "domain check", NULL, "config report pin-fd " SO_PIN,
 	  "test whether the token meets the requirements of a member", NULL, false, run_domain },
-	{ "domain create", NULL, "config level pin-fd " SO_PIN,
+	{ "domain create", NULL, "config level accept-level pin-fd " SO_PIN,
 	  "create the domain keys in the token of the first node", NULL, false, run_domain },
 	{ "domain adopt", NULL, "config pin-fd",
 	  "check and use domain keys that were made with the vendor's tool", NULL, false,
@@ -440,8 +442,7 @@ static const struct command command_rows[] = {
 	  "adopt the certificate for that request", NULL, false, tls_install_run },
 	{ "token allow-so-pin", NULL, "config",
 	  "let the node pass SO PINs to its token again, after a wrong one",
-	  "A node that offers keys stops after one wrong SO PIN, because some tokens erase "
-	  "themselves after a few.",
+	  "A node stops after one wrong SO PIN, because some tokens erase themselves after a few.",
 	  false, token_allow_so_pin_run },
 	{ "reload", "PID", "config",
 	  "make the node with this process id load its TLS files, and report the result", NULL,

@@ -99,6 +99,9 @@ static enum err prepare_token(struct join *join)
 	if (err != ERR_OK || join->applicant.is_enrolled)
 		return err;
 	err = domain_warn_of_pairs(join->config, &token, &join->complaint);
+	if (err == ERR_OK)
+		err = domain_find_disclosure(join->config, &token, join->terms.level,
+		                             &join->applicant.reveals_keys, &join->complaint);
 	if (err != ERR_OK)
 		return err;
 	err = join->terms.level == DOMAIN_TRUSTED ? so_pin_load(join->config, join->so_pin_source,

@@ -53,6 +53,11 @@ struct setup_options {
 	/* True if the option --level was given. */
 	bool has_level;
 
+	/* The owner's consent to a token that reveals keys, and to one that cannot pass the domain
+	 * keys on. */
+	const char *accept_level;
+	bool is_yes;
+
 	const char *authority, *passphrase_file, *admin, *keep_destroyed;
 	const char *authority_file, *certificate, *key, *admin_certificate, *admin_key;
 	bool is_softhsm, forbids_copying, is_witness, is_again, is_settings_only, is_new_domain;

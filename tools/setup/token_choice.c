@@ -496,6 +496,10 @@ enum err setup_check_token(struct setup *setup)
 		err = setup_inspect_token(setup);
 	if (err == ERR_OK)
 		err = setup_choose_level(setup);
+
+	/* A further token's request says that it reveals keys, and the administrator consents. */
+	if (err == ERR_OK && setup->is_founder)
+		err = setup_check_disclosure(setup);
 	return err == ERR_OK ? setup_check_pairs(setup) : err;
 }
 

@@ -2,6 +2,7 @@
  * environment that the node will have. */
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain_list.h"
+#include "backend/survey/disclosure_trial.h"
 #include "common/cryptoki/uri/uri.h"
 #include "backend/second/environment.h"
 #include "backend/second/second_token.h"
@@ -36,6 +37,7 @@ struct job_result {
 	bool is_pin_wrong, has_domain;
 	enum domain_level level;
 	struct hex_text domain;
+	struct disclosure disclosure;
 	char devices[SETUP_DEVICES_MAX][128];
 	struct token_list tokens;
 	struct requirements_report report; /* its pointers are to static texts */
@@ -306,6 +308,20 @@ void setup_try_pairs(struct setup *setup)
 	setup->pair_warning = job.result.warning;
 }
 
+static enum err try_disclosure(struct token_job *job)
+{
+	return disclosure_trial_run(&job->token, &job->result.disclosure, &job->result.complaint);
+}
+
+/* The node reports a test that has failed, so a failure here stops nothing. */
+struct disclosure setup_try_disclosure(struct setup *setup)
+{
+	struct token_job job = { .run = try_disclosure,
+		                 .result.disclosure.flags = DISCLOSURE_UNTESTED };
+	(void)run_job(setup, &job, CALLS_MS); /* the result keeps DISCLOSURE_UNTESTED */
+	return job.result.disclosure;
+}
+
 static enum err try_second(struct token_job *job)
 {
 	const struct second_token_config config = { .token = job->token,
@@ -419,9 +435,17 @@ enum err setup_inspect_token(struct setup *setup)
 	enum err err = run_job(setup, &job, CALLS_MS);
 	setup->has_domain = job.result.has_domain;
 	setup->report.token = job.result.report.token;
-	if (setup->has_domain && !(setup->options->is_new_domain && setup->options->has_level))
-		setup->level = job.result.level;
 	memcpy(setup->devices, job.result.devices, sizeof setup->devices);
+	if (!setup->has_domain || (setup->options->is_new_domain && setup->options->has_level))
+		return err;
+
+	if (err == ERR_OK && setup->options->has_level && job.result.level < setup->level)
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "token %s has domain keys at the lower level %s, which it would "
+		                "keep; leave out --level, or take another token",
+		                setup_describe_token(setup).text,
+		                domain_level_name(job.result.level));
+	setup->level = job.result.level;
 	return err;
 }
 

@@ -1,6 +1,8 @@
 /* The token's number for key wrap, and its protection level. They come from the trials of `cratond
  * domain check`, without the survey of its keys, which the node runs at its start. */
 #include "common/base/terminal/prompt.h"
+#include "backend/survey/disclosure_trial.h"
+#include "common/base/revealing.h"
 #include "tools/setup/setup_private.h"
 #include <stdio.h>
 
@@ -53,7 +55,7 @@ enum err setup_find_wrap_mechanism(struct setup *setup)
 /* ---- the protection level */
 
 /* The trial moves keys of level user, so without that level it says nothing. A founder can serve
- * alone. */
+ * alone, but its keys are then lost with its token. */
 static enum err check_transport(struct setup *setup)
 {
 	const struct finding *findings = setup->report.findings;
@@ -70,11 +72,14 @@ static enum err check_transport(struct setup *setup)
 		                "see \"Adopting keys\" in protection.md",
 		                setup_describe_token(setup).text,
 		                findings[REQUIREMENT_TRANSPORT].text);
-	fprintf(stderr,
-	        "cratond: warning: the token cannot pass the domain keys on by RSA-OAEP, so no "
-	        "further node and no spare token can get them: %s\n",
-	        findings[REQUIREMENT_TRANSPORT].text);
-	return ERR_OK;
+	if (setup->options->is_yes)
+		return ERR_OK;
+	return complain(&setup->complaint, ERR_CONFIG,
+	                "token %s cannot pass the domain keys on by RSA-OAEP, so every key and "
+	                "backup would be lost with it: %.120s. Allow wrapping by RSA keys in its "
+	                "policy (on some HSMs that erases every key), or see \"Adopting keys\" in "
+	                "protection.md. If its maker's tool copies the token, add --yes",
+	                setup_describe_token(setup).text, findings[REQUIREMENT_TRANSPORT].text);
 }
 
 /* `reason`: why it is not level trusted. A level that --level names is never replaced. */
@@ -154,6 +159,32 @@ enum err setup_choose_level(struct setup *setup)
 			"%s. A token without an SO needs --level user, at which " USER_LEVEL_RISK,
 			setup->complaint.text);
 	return try_levels(setup, no_so.text);
+}
+
+/* ---- a token that reveals keys */
+
+enum err setup_check_disclosure(struct setup *setup)
+{
+	if (setup->level == DOMAIN_USER)
+		return ERR_OK;
+
+	struct disclosure found = setup_try_disclosure(setup);
+	if (!disclosure_is_found(&found))
+		return ERR_OK;
+
+	disclosure_trial_report(&found);
+	setup->reveals_keys = true;
+	return disclosure_trial_confirm(*setup->name ? setup->name : "the spare",
+	                                setup->options->accept_level, &setup->complaint);
+}
+
+const char *setup_name_accepted_level(const struct setup *setup)
+{
+	if (setup->level == DOMAIN_USER)
+		return domain_level_name(DOMAIN_USER);
+	if (setup->reveals_keys)
+		return REVEALING_NAME;
+	return setup->options ? setup->options->accept_level : nullptr;
 }
 
 /* ---- key pairs */

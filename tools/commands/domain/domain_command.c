@@ -1,5 +1,6 @@
 #include "tools/commands/domain/domain_command.h"
 #include "backend/domain/domain_list.h"
+#include "backend/survey/disclosure_trial.h"
 #include "backend/survey/pair_trial.h"
 #include "backend/token/softhsm_files.h"
 #include "common/base/array.h"
@@ -136,12 +137,42 @@ enum err domain_warn_of_pairs(const struct node_config *config, const struct tok
 	return err;
 }
 
+enum err domain_find_disclosure(const struct node_config *config, const struct token_config *token,
+                                enum domain_level level, bool *reveals_keys,
+                                struct complaint *complaint)
+{
+	*reveals_keys = false;
+	if (level != DOMAIN_TRUSTED)
+		return ERR_OK;
+
+	struct disclosure found;
+	enum err err = disclosure_trial_run_apart(token, config->generate_limit_ms, &found,
+	                                          complaint);
+	*reveals_keys = disclosure_is_found(&found);
+	if (*reveals_keys)
+		disclosure_trial_report(&found);
+	return err;
+}
+
+static enum err confirm_disclosure(struct domain_invocation *task)
+{
+	bool reveals_keys;
+	enum err err = domain_find_disclosure(task->config, &task->token, task->level,
+	                                      &reveals_keys, &task->complaint);
+	if (err != ERR_OK || !reveals_keys)
+		return err;
+	return disclosure_trial_confirm(task->config->name, task->options->accept_level,
+	                                &task->complaint);
+}
+
 static enum err create(struct domain_invocation *task)
 {
 	struct complaint why = { "" };
 	enum err err = domain_take_so_pin(task);
 	if (err == ERR_OK)
 		err = domain_warn_of_pairs(task->config, &task->token, &task->complaint);
+	if (err == ERR_OK)
+		err = confirm_disclosure(task);
 	if (err == ERR_OK)
 		err = domain_create(&task->token, task->so_pin, &task->complaint);
 	if (err == ERR_OK && domain_add_pair(&task->token, task->so_pin, &why) != ERR_OK)

@@ -107,6 +107,14 @@ void domain_withdraw_spare_check(const char *name, const char *serial,
 int domain_command(struct node_config *config, const char *verb,
                    const struct domain_options *options);
 
+/* Tests whether `token` would reveal closed keys if it got the domain keys at `level`, and reports
+ * that on stderr. The level user promises nothing else, and is not tested. The conditions and the
+ * errors are those of disclosure_trial_run_apart (backend/survey/disclosure_trial.h). */
+[[nodiscard]] enum err domain_find_disclosure(const struct node_config *config,
+                                              const struct token_config *token,
+                                              enum domain_level level, bool *reveals_keys,
+                                              struct complaint *complaint);
+
 /* Prints a warning if `token` seals no key pairs. The conditions and the errors are those of
  * pair_trial_run_apart (backend/survey/pair_trial.h). */
 enum err domain_warn_of_pairs(const struct node_config *config, const struct token_config *token,

@@ -181,6 +181,9 @@ enum err domain_enroll(struct domain_invocation *task)
 	enum err err = keep_level(task, &applicant);
 	if (err == ERR_OK)
 		err = domain_take_so_pin(task);
+	if (err == ERR_OK)
+		err = domain_find_disclosure(task->config, &task->token, task->level,
+		                             &applicant.reveals_keys, &task->complaint);
 	if (err == ERR_OK && is_signed)
 		err = load_tls(task);
 

@@ -64,10 +64,8 @@ static void add_token(const struct standalone *server, struct subcommand *comman
 {
 	const struct setup_options *options = &token->options;
 
-	if (options->is_softhsm || !server->record.has_new_keys) {
+	if (options->is_softhsm || !server->record.has_new_keys)
 		subcommand_add(command, "--softhsm");
-		subcommand_add(command, "--no-copying");
-	}
 
 	if (options->is_softhsm) {
 		subcommand_add_option(command, "--module", options->module);
@@ -179,6 +177,9 @@ static enum err found_cluster(struct standalone *server, struct standalone_node 
 		subcommand_add_option(&init, "--admin", "root");
 	if (is_restored)
 		subcommand_add(&init, "--settings-only");
+	if (node->given)
+		subcommand_add_option(&init, "--accept-level",
+		                      setup_name_accepted_level(&node->given->probe));
 
 	enum err err = create_authority(server);
 	if (err == ERR_OK)
@@ -389,8 +390,11 @@ static void prepare_admission(const struct standalone *server, const struct stan
 	standalone_add_sponsor(add, sponsor, "--");
 
 	/* The owner has accepted this level when the token was tested. */
-	if (node->is_lost || (node->given && node->given->probe.level == DOMAIN_USER))
+	if (node->is_lost)
 		subcommand_add_option(add, "--accept-level", "user");
+	else if (node->given)
+		subcommand_add_option(add, "--accept-level",
+		                      setup_name_accepted_level(&node->given->probe));
 }
 
 /* Returns true if an interrupted run has enrolled the node. Its `join` then prints no join code. */
@@ -530,8 +534,7 @@ static enum err add_spare(struct standalone *server, struct given_token *token)
 	subcommand_add_option(&create, "--through", sponsor.node->setup.name);
 	add_own_token(&create, token);
 	standalone_add_sponsor(&create, &sponsor, "--from-");
-	if (token->probe.level == DOMAIN_USER)
-		subcommand_add_option(&create, "--accept-level", "user");
+	subcommand_add_option(&create, "--accept-level", setup_name_accepted_level(&token->probe));
 
 	err = subcommand_run(&create, &server->complaint);
 	subcommand_release(&create);

@@ -242,7 +242,9 @@ static enum err test_own_token(struct standalone *server, struct given_token *to
 		err = check_domain(server, token);
 	if (err == ERR_OK && !probe->has_domain)
 		err = check_stray_pair(server, token);
-	return err == ERR_OK ? setup_choose_level(probe) : err;
+	if (err == ERR_OK)
+		err = setup_choose_level(probe);
+	return err == ERR_OK && !probe->has_domain ? setup_check_disclosure(probe) : err;
 }
 
 static enum err find_token(struct standalone *server, struct given_token *token)

@@ -316,10 +316,9 @@ static enum err enrol_token(struct standalone *server, struct given_token *token
 	subcommand_add_secret(&enrol, "--so-pin-file", token->so_pin.held);
 	standalone_add_sponsor(&enrol, sponsor, "--from-");
 
-	if (token->probe.level == DOMAIN_USER) {
+	subcommand_add_option(&enrol, "--accept-level", setup_name_accepted_level(&token->probe));
+	if (token->probe.level == DOMAIN_USER)
 		subcommand_add_option(&enrol, "--level", "user");
-		subcommand_add_option(&enrol, "--accept-level", "user");
-	}
 
 	enum err err = subcommand_run(&enrol, &server->complaint);
 	subcommand_release(&enrol);
