@@ -2,6 +2,7 @@
 #include "common/base/terminal/prompt.h"
 #include "tools/admin/left_so_pin.h"
 #include "tools/cli/approval/approval.h"
+#include "tools/cli/checkup/undecided.h"
 #include "common/base/path.h"
 #include "common/wire/levels.h"
 #include "tools/cli/member/member.h"
@@ -10,7 +11,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 static void print_settings(const Craton__Status *status)
 {
@@ -178,30 +178,20 @@ static size_t find_older_members(const struct cluster_view *view, struct complai
 	return count;
 }
 
-/* A node of an earlier release knows no higher level than its own, and so reports success. If all
- * nodes are such, a script may mean just that level, and gets only a warning. */
+/* A node of an earlier release knows no higher level than its own, and so reports success. */
 static enum err check_releases(struct admin *admin, enum err err, struct complaint *complaint)
 {
 	struct cluster_status status;
 	struct complaint why = { "" };
 	const struct cluster_view *view = &status.view;
 	size_t older = 0;
-	size_t answers = 0;
 
 	if (cluster_status_fetch_all(admin, &status, &why) == ERR_OK && view->facts &&
 	    view->facts->level < LEVEL_KNOWN)
 		older = find_older_members(view, &why);
-	for (size_t i = 0; older && i < view->count; i++)
-		answers += view->members[i].has_answered;
 	cluster_status_release(&status);
 
-	if (!older)
-		return err;
-	if (err != ERR_OK || older < answers || isatty(STDIN_FILENO))
-		return complain(complaint, ERR_REFUSED, "%s", why.text);
-
-	fprintf(stderr, "craton: warning: %s\n", why.text);
-	return ERR_OK;
+	return older ? complain(complaint, ERR_REFUSED, "%s", why.text) : err;
 }
 
 ADMIN_COMMAND(cluster_upgrade_run)(struct admin *admin, const struct options *options,
@@ -209,15 +199,11 @@ ADMIN_COMMAND(cluster_upgrade_run)(struct admin *admin, const struct options *op
 {
 	left_so_pin_warn(admin);
 
-	Craton__Reply *reply = NULL;
 	enum err err = admin_mutate(admin, REQUEST_FOR(cluster_upgrade, NULL), NULL, complaint);
 	if (err == ERR_OK || admin->codes.fault == CRATON__FAULT__FAULT_MALFORMED)
 		err = check_releases(admin, err, complaint);
 
-	if (err == ERR_OK && options->json && cluster_facts_fetch(admin, &reply, NULL) == ERR_OK)
-		json_put_unsigned(json_result(), "level", reply->status->level);
-	reply_free(reply);
-	return err;
+	return err == ERR_OK ? undecided_offer(admin, options, complaint) : err;
 }
 
 static enum err confirm_draining(struct admin *admin, const struct options *options,

@@ -164,8 +164,8 @@
 	     "stay") \
 	VALUE(require, "require", "all", \
 	      "refuse unless every member is in contact and can open such keys") \
-	VALUE(require_login, "require-login", "yes|no", \
-	      "whether creating, generating, changing and destroying any object needs a login") \
+	VALUE(require_login, "require-login", "token-objects|yes|no", \
+	      "which changes need a login; of token objects (a new slot), of any object, or none") \
 	FLAG(reset, "reset", "set a new user PIN with the security officer's PIN") \
 	VALUE(resident, "resident", "KIND", \
 	      "give each node a second token, with a key that stays in it; tpm or softhsm") \

@@ -53,7 +53,7 @@ cratond_on() { "$cratond" -c "$nodes/$1/cratond.conf" "${@:2}" </dev/null; }
 node_serves() { "$craton" status 2>&1 | grep -qE "^$1 .* serving "; }
 
 list_files() { find "$nodes" "$authority" \( -name state -o -name tokens \) -prune -o -type f -printf '%p %m %i %T@\n' | sort; }
-create_slot() { CRATON_PIN=123456 CRATON_SO_PIN=12345678 must_run "$craton" slot create --label "$1"; }
+create_slot() { CRATON_PIN=123456 CRATON_SO_PIN=12345678 must_run "$craton" slot create --label "$1" --allow everyone; }
 
 find_module() { sed -n 's/^module = //p' "$nodes/$1/cratond.conf"; }
 # use_token NAME ARGUMENT...: pkcs11-tool on the token that --softhsm has made for that node.

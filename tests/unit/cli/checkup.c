@@ -107,6 +107,8 @@ static void optional_protections_only_warn(void)
 	approvals.required = 0;
 	tokens[1].level = TEXT("user");
 	CHECK_LINES("follower~ approvers~ protection~");
+	approvals.n_approvers = 0;
+	CHECK_LINES("follower~ protection~");
 }
 
 static void revealing_or_untested_token_only_warns(void)
@@ -150,7 +152,7 @@ static void neglected_safeguards_are_errors(void)
 	grace.next_period_at_ms = NOW_MS + 1;
 	approvers[0].is_revoked = true;
 	cluster.nodes[1].vitals.numbers[VITAL_TOKEN_EXPOSES] = 1;
-	CHECK_LINES("backup! follower! spare! grace! approvers! approvers~ protection!");
+	CHECK_LINES("backup! follower! spare! grace~ approvers! approvers~ protection!");
 }
 
 static void failing_backup_job_is_an_error(void)
@@ -233,9 +235,24 @@ static void no_check_passes_without_a_majority(void)
 	            "derivation?");
 }
 
+static void missing_protections_are_errors_until_they_are_chosen(void)
+{
+	prepare_cluster(NODES);
+	slots.copying = CRATON__COPYING_OFFER__COPYING_OFFERED;
+	grace.period_ms = slot.n_allowed = slot.objects_max = slot.requires_login = 0;
+	CHECK_LINES("grace! slots! limits~ limits! derivation!");
+
+	slot.choices = CRATON__SLOT_CHOICE__CHOSEN_ACCESS | CRATON__SLOT_CHOICE__CHOSEN_QUOTA;
+	CHECK_LINES("grace! limits! derivation!");
+	slot.choices |= CRATON__SLOT_CHOICE__CHOSEN_LOGIN | CRATON__SLOT_CHOICE__CHOSEN_COPYING;
+	grace.is_chosen = true;
+	CHECK_LINES("grace~");
+}
+
 static void keys_that_applications_may_read_only_warn(void)
 {
 	prepare_cluster(NODES);
+	slot.choices = CRATON__SLOT_CHOICE__CHOSEN_COPYING;
 	slots.copying = CRATON__COPYING_OFFER__COPYING_OFFERED;
 	CU_ASSERT_PTR_NULL(strstr(summarise_checks(), "derivation"));
 	slot.exposed_keys = 2;
@@ -246,7 +263,7 @@ static void keys_that_applications_may_read_only_warn(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(summarise_checks(), "derivation~"));
 }
 
-static void software_keys_and_missing_limits_only_warn(void)
+static void software_keys_and_missing_quota_only_warn(void)
 {
 	prepare_cluster(NODES);
 	tokens[1].is_software = true;
@@ -257,8 +274,7 @@ static void software_keys_and_missing_limits_only_warn(void)
 	slot.refuses_software_keys = true;
 	CHECK_LINES("hardware~");
 	slot.slot_flags = CKF_HW_SLOT;
-	slot.requires_login = false;
-	CHECK_LINES("limits~");
+	CHECK_LINES("");
 }
 
 static void shared_or_unreported_host_only_warns(void)
@@ -310,7 +326,7 @@ static void standalone_server_with_one_hsm_stays_ready_for_years(void)
 	CHECK_LINES("redundancy~ spare! verify~");
 }
 
-TESTS("cli: checkup", SAY(software_keys_and_missing_limits_only_warn),
+TESTS("cli: checkup", SAY(software_keys_and_missing_quota_only_warn),
       SAY(shared_or_unreported_host_only_warns),
       SAY(last_working_token_is_an_error_although_two_nodes_share_it),
       SAY(standalone_server_needs_a_follower_but_no_other_host),
@@ -322,4 +338,5 @@ TESTS("cli: checkup", SAY(software_keys_and_missing_limits_only_warn),
       SAY(authority_key_is_found_by_command_note_or_timer),
       SAY(keys_that_applications_may_read_only_warn),
       SAY(so_pin_in_the_authoritys_folder_is_an_error), SAY(missing_facts_are_unknown),
+      SAY(missing_protections_are_errors_until_they_are_chosen),
       SAY(no_check_passes_without_a_majority))
