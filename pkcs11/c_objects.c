@@ -1,8 +1,10 @@
 /* Object management (PKCS#11 2.40, 5.7). */
 #include "pkcs11/c_vendor.h"
+#include "common/cryptoki/key/key_state.h"
 #include "pkcs11/operation/operations.h"
 #include "pkcs11/session/objects.h"
 #include "pkcs11/session/request.h"
+#include <stdlib.h>
 
 static CK_RV create_object(struct session *session, const CK_ATTRIBUTE *template_, CK_ULONG count,
                            CK_OBJECT_HANDLE *object)
@@ -33,18 +35,78 @@ CK_RV C_CreateObject(CK_SESSION_HANDLE handle, CK_ATTRIBUTE_PTR template_, CK_UL
 	return session_leave(session, create_object(session, template_, count, object));
 }
 
+/* This process's session copies of a token key. They would end with the key, but PKCS#11 makes a
+ * copy independent. So the node that destroys the key returns them in a form that outlives it. */
+struct own_copies {
+	struct object *objects[COPIES_RELEASED_MAX];
+	Craton__Object *carried[COPIES_RELEASED_MAX];
+	size_t count;
+};
+
+static CK_RV find_copies(struct session *session, struct object *source, struct own_copies *out)
+{
+	Craton__Attribute wanted = CRATON__ATTRIBUTE__INIT;
+	Craton__Attribute *items[] = { &wanted };
+	CK_OBJECT_HANDLE *handles;
+	size_t count;
+	wanted.type = CKA_CRATON_COPY_SOURCE;
+	wanted.value = (ProtobufCBinaryData){ ID_SIZE, source->id.bytes };
+
+	if (objects_find_carried(session->library->objects, &(struct attribute_list){ items, 1 },
+	                         true, &handles, &count) != ERR_OK)
+		return CKR_HOST_MEMORY;
+
+	for (size_t i = 0; i < count && out->count < COPIES_RELEASED_MAX; i++) {
+		struct object *copy = session_object(session, handles[i]);
+		if (!copy)
+			continue;
+		out->objects[out->count] = copy;
+		out->carried[out->count++] = copy->carried;
+	}
+
+	free(handles);
+	return CKR_OK;
+}
+
+static void take_released_copies(struct session *session, const struct own_copies *copies,
+                                 Craton__Reply *reply)
+{
+	if (reply->body_case != CRATON__REPLY__BODY_CREATED ||
+	    reply->created->n_carried != copies->count)
+		return;
+
+	for (size_t i = 0; i < copies->count; i++) {
+		/* The key is destroyed even if another thread has changed this copy meanwhile. */
+		(void)objects_carry_changed(session->library->objects, copies->objects[i],
+		                            reply->created->carried[i], reply->index);
+		reply->created->carried[i] = nullptr;
+	}
+}
+
 static CK_RV send_destroy_object(struct session *session, struct object *object,
                                  CK_ULONG kmip_revision)
 {
 	struct request request = REQUEST_INIT;
 	Craton__DestroyObject body = CRATON__DESTROY_OBJECT__INIT;
-	Craton__Reply *reply;
+	struct own_copies copies = { .count = 0 };
+	Craton__Reply *reply = nullptr;
+	CK_RV rv = find_copies(session, object, &copies);
+
 	body.id = (ProtobufCBinaryData){ ID_SIZE, object->id.bytes };
 	body.kmip_revision = kmip_revision;
+	body.copies = copies.carried;
+	body.n_copies = copies.count;
 	request.message.body_case = CRATON__REQUEST__BODY_DESTROY_OBJECT;
 	request.message.destroy_object = &body;
-	CK_RV rv = session_send(session, &request, ANY_BODY, &reply);
+
+	if (rv == CKR_OK)
+		rv = session_send(session, &request, ANY_BODY, &reply);
+	if (rv == CKR_OK)
+		take_released_copies(session, &copies, reply);
+
 	reply_free(reply);
+	for (size_t i = 0; i < copies.count; i++)
+		object_release(copies.objects[i]);
 	return rv;
 }
 

@@ -1,5 +1,6 @@
 /* Signing, verifying, encrypting and decrypting: borrow the key, check the rules, call the token,
  * and build the reply. The request for random bytes is also handled here. */
+#include "node/object/session_copy.h"
 #include "node/crypt/crypt.h"
 #include "backend/key/use/operate.h"
 #include "node/crypt/key_call.h"
@@ -94,6 +95,8 @@ static CK_RV take(struct context *context, CK_MECHANISM **mechanism, struct load
 		rv = mechanism_take(context, crypt->mechanism, NULL, mechanism);
 	if (rv == CKR_OK)
 		rv = key_borrow(context, crypt->key, key);
+	if (rv == CKR_OK)
+		rv = session_copy_check_use(context, *key, rules_use_of(crypt->kind));
 	return rv == CKR_OK ? key_may(context, *key, crypt) : rv;
 }
 

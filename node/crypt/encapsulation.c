@@ -1,5 +1,6 @@
 /* C_EncapsulateKey and C_DecapsulateKey. Each creates a secret key (node/object/creation.h). */
 #include "backend/key/wrap.h"
+#include "node/object/session_copy.h"
 #include "node/crypt/crypt.h"
 #include "node/crypt/key_call.h"
 #include "node/crypt/routing.h"
@@ -105,6 +106,8 @@ static CK_RV make_shared_secret(struct creation *creation)
 	struct loaded_key *key = NULL;
 
 	CK_RV rv = name_key_error(&request, key_borrow(context, request.key, &key));
+	if (rv == CKR_OK)
+		rv = name_key_error(&request, session_copy_check_use(context, key, request.use));
 	if (rv == CKR_OK)
 		rv = make_with_key(creation, &request, key);
 

@@ -4,6 +4,7 @@
 #include "node/crypt/resident_use.h"
 #include "node/proof/proof.h"
 #include "node/object/object.h"
+#include "node/object/session_copy.h"
 #include <assert.h>
 
 static bool is_key(const Craton__Object *object)
@@ -120,10 +121,11 @@ CK_RV key_borrow(struct context *context, const Craton__ObjectRef *ref, struct l
 
 	assert(*out);
 	usage_note_object(&context->client->usage, (*out)->object);
-	if (!(*out)->resident)
-		return CKR_OK;
+	if ((*out)->resident)
+		rv = resident_admit(context, *out);
+	else
+		rv = session_copy_check_use(context, *out, 0);
 
-	rv = resident_admit(context, *out);
 	if (rv != CKR_OK) {
 		key_cache_return(key_cache, *out);
 		*out = NULL;

@@ -1,6 +1,7 @@
 /* C_WrapKey and C_UnwrapKey. */
 #include "backend/key/held.h"
 #include "backend/key/seal.h"
+#include "node/object/session_copy.h"
 #include "node/crypt/crypt.h"
 #include "node/crypt/key_call.h"
 #include "node/crypt/result.h"
@@ -42,6 +43,8 @@ static CK_RV may_wrap(struct context *context, struct loaded_key *const keys[2])
 	Craton__Object *complete = NULL;
 	CK_RV rv =
 		of_wrapping_key(rules_use(&context->asker, &wrapper, CKF_WRAP, context->mechanism));
+	if (rv == CKR_OK)
+		rv = of_wrapping_key(session_copy_check_use(context, keys[0], CKF_WRAP));
 	if (rv == CKR_OK)
 		rv = deferred_check_prepare_wrap(context, keys[1]->object, &wrapper, &complete);
 

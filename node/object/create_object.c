@@ -1,6 +1,7 @@
 /* Objects created from a template or from another object: C_CreateObject, C_CopyObject. */
 #include "backend/token/answer.h"
 #include "node/object/creation.h"
+#include "node/object/session_copy.h"
 #include "node/request/derive_guard.h"
 #include "node/rules/input.h"
 #include "common/cryptoki/key/key_types.h"
@@ -78,12 +79,25 @@ CK_RV answer_create_object(struct context *context)
 	                    &(struct attribute_list){ body->attributes, body->n_attributes }, 1);
 }
 
+/* A stored copy of a retired key's session copy is retired too, apart from the uses in `wanted`. */
+static CK_RV inherit_retirement(const struct attribute_list *wanted, struct attribute_list *copy)
+{
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < copy->count; i++) {
+		CK_ATTRIBUTE_TYPE type = copy->items[i]->type;
+		if (retirement_clears(type) && !attribute_list_get(wanted, type))
+			err = attribute_list_set_bool(copy, type, false);
+	}
+	return attribute_list_rv(err);
+}
+
 /* Makes the copy. It is a token object if the original is one, unless the template sets CKA_TOKEN.
  * The original may lack its CKA_CHECK_VALUE, which is computed only on demand. `complete` is the
  * original with that attribute added if the copy needs it, and otherwise the original itself. */
-static CK_RV copy(struct creation *creation, const Craton__Object *original,
+static CK_RV copy(struct creation *creation, const struct found_object *found,
                   const Craton__Object *complete)
 {
+	const Craton__Object *original = found->object;
 	struct context *context = creation->context;
 	const struct attribute_list *wanted = &creation->templates[0];
 	struct attribute_list view = object_list(complete), attributes = { NULL, 0 },
@@ -95,6 +109,8 @@ static CK_RV copy(struct creation *creation, const Craton__Object *original,
 	CK_RV rv = rules_copy(&context->asker, &view, wanted, &id, &attributes);
 	if (rv == CKR_OK && rights_protect(context->client->rights, &view))
 		rv = CKR_ACTION_PROHIBITED;
+	if (rv == CKR_OK && found->is_source_retired && creation->has_token_objects)
+		rv = inherit_retirement(wanted, &attributes);
 	if (rv == CKR_OK)
 		rv = derive_guard_apply_change(context, original, &attributes);
 	if (rv == CKR_OK)
@@ -125,7 +141,7 @@ static CK_RV make_copy(struct creation *creation)
 		rv = deferred_check_prepare_change(creation->context, found.object,
 		                                   &creation->templates[0], &complete);
 	if (rv == CKR_OK)
-		rv = copy(creation, found.object, complete ? complete : found.object);
+		rv = copy(creation, &found, complete ? complete : found.object);
 
 	object_destroy(complete);
 	object_destroy(found.object);

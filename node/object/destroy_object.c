@@ -1,6 +1,7 @@
 /* Handles the request that destroys an object (C_DestroyObject). */
 #include "node/object/object.h"
 #include "node/object/renewed_copy.h"
+#include "node/object/session_copy.h"
 #include "node/request/audit.h"
 #include "common/cryptoki/key/kmip_head.h"
 
@@ -73,7 +74,7 @@ CK_RV answer_destroy_object(struct context *context)
 		return rv;
 
 	count_one(&context->node->counters, COUNTER_DESTROY);
-	return context_set_done(context);
+	return session_copies_release(context);
 }
 
 void audit_destroy_object(struct audit *audit)

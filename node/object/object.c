@@ -3,6 +3,7 @@
 #include "common/cryptoki/key/key_period.h"
 #include "common/cryptoki/key/kmip_head.h"
 #include "node/holders.h"
+#include "node/object/session_copy.h"
 #include "node/rules/derivation.h"
 #include <stdlib.h>
 #include <string.h>
@@ -104,10 +105,8 @@ static bool is_session_object_of(const Craton__Object *object, const struct cont
 	       !attribute_list_bool(&view, CKA_TOKEN, true);
 }
 
-/* Verifies a session object that the client has sent. Returns CKR_OBJECT_HANDLE_INVALID if it was
- * altered, belongs to another cluster or slot, or is no session object. Malformed attributes are
- * refused without a token call, because no node would have sealed them. */
-static CK_RV check_session_object(struct context *context, const Craton__ObjectRef *ref)
+/* Malformed attributes are refused without a token call, because no node would have sealed them. */
+CK_RV session_object_check(struct context *context, const Craton__ObjectRef *ref)
 {
 	const Craton__Object *object = ref->carried;
 	struct attribute_list list = { NULL, 0 };
@@ -132,7 +131,9 @@ static CK_RV check_session_object(struct context *context, const Craton__ObjectR
 static CK_RV find_session_object(struct context *context, const Craton__ObjectRef *ref,
                                  struct found_object *out)
 {
-	CK_RV rv = check_session_object(context, ref);
+	CK_RV rv = session_object_check(context, ref);
+	if (rv == CKR_OK)
+		rv = session_copy_read_source(context, ref->carried, &out->is_source_retired);
 	if (rv != CKR_OK)
 		return rv;
 

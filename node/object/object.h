@@ -35,12 +35,15 @@ struct found_object {
 	/* True for a session object that the client has sent with the request. The node has
 	 * verified its MAC, so a member of this cluster made it. */
 	bool is_carried;
+
+	/* True for a session copy of a key that is retired (node/object/session_copy.h). */
+	bool is_source_retired;
 };
 
 /* Finds the object that `ref` names, either in the directory or in the request itself. Returns
  * CKR_OBJECT_HANDLE_INVALID if the client may not see the object, or if a session object fails its
- * check. Sets FAULT_UNKNOWN_OBJECT if neither the directory nor the request has the object. After a
- * failure, out->object is NULL. */
+ * check or is a copy of a destroyed key. Sets FAULT_UNKNOWN_OBJECT if neither the directory nor the
+ * request has the object. After a failure, out->object is NULL. */
 CK_RV object_find(struct context *context, const Craton__ObjectRef *ref, struct found_object *out);
 
 /* Creates an object summary for a reply that holds only `id`. It stands for an object that another
@@ -59,6 +62,10 @@ CK_RV object_name_holders(struct node *node, Craton__ObjectBrief *const *briefs,
  * each node that needs it. Adds a MAC under the domain's HMAC key. Does nothing for an object that
  * is sealed already, such as a secret or private key. */
 CK_RV session_object_seal(struct node *node, Craton__Object *object);
+
+/* Verifies the session object that the client has sent in `ref`. Returns CKR_OBJECT_HANDLE_INVALID
+ * if it was altered, belongs to another cluster or slot, or is no session object. */
+CK_RV session_object_check(struct context *context, const Craton__ObjectRef *ref);
 
 /* Seals `after`, which is a copy of `before` with changed attributes. The old seal does not fit,
  * because its HMAC covers the attributes, and because a key that has become unextractable must be

@@ -63,12 +63,14 @@ enum err usage_set_copy_source(struct attribute_list *copy, const Craton__Object
 	struct usage_object source = { .is_token = false };
 	usage_object_init(&source, &original->id, &attributes);
 
-	if (source.is_copy) {
+	/* A released copy has an empty source, which only its session copies inherit. */
+	bool is_stored = attribute_list_bool(copy, CKA_TOKEN, false);
+	if (source.is_copy || (is_stored && attribute_list_get(copy, CKA_CRATON_COPY_SOURCE))) {
 		for (CK_ATTRIBUTE_TYPE type = CKA_CRATON_COPY_SOURCE; type <= CKA_CRATON_SOURCE_ID;
 		     type++)
 			attribute_list_remove(copy, type);
 	}
-	if (!source.is_token || attribute_list_bool(copy, CKA_TOKEN, false))
+	if (!source.is_token || is_stored)
 		return ERR_OK;
 
 	enum err err = attribute_list_set(copy, CKA_CRATON_COPY_SOURCE, source.id.bytes, ID_SIZE);

@@ -220,6 +220,19 @@ static bool needs_member(const struct object *object, const Craton__Attribute *w
 	return attribute_list_get(&object->attributes, CKA_CRATON_COPY_SOURCE) != NULL;
 }
 
+/* A copy is not found while its source is destroyed, which only a member knows. So one attribute
+ * of a copy is always compared there. */
+static void add_probe_of_source(const struct object *object, struct attribute_list *remote)
+{
+	const struct attribute_list *own = &object->attributes;
+	if (remote->count || attribute_list_bytes(own, CKA_CRATON_COPY_SOURCE).size != ID_SIZE)
+		return;
+
+	for (size_t i = 0; i < own->count; i++)
+		if (own->items[i]->type == CKA_CLASS)
+			remote->items[remote->count++] = own->items[i];
+}
+
 static CK_RV compare_deferred(struct session *session, CK_OBJECT_HANDLE handle,
                               const struct attribute_list *deferred, bool *matches)
 {
@@ -236,6 +249,8 @@ static CK_RV compare_deferred(struct session *session, CK_OBJECT_HANDLE handle,
 	}
 
 	CK_RV rv = CKR_OK;
+	if (*matches)
+		add_probe_of_source(object, &remote);
 	if (*matches && remote.count)
 		rv = compare_sealed(session, object, &remote, matches);
 	object_release(object);
@@ -274,7 +289,7 @@ static CK_RV find_session_objects(struct session *session, struct search *search
 	if (objects_find_carried(session->library->objects, &others, is_user, &search->handles,
 	                         &search->count) != ERR_OK)
 		return CKR_HOST_MEMORY;
-	return deferred.count ? keep_by_deferred(session, search, &deferred) : CKR_OK;
+	return keep_by_deferred(session, search, &deferred);
 }
 
 static CK_RV add_matching(struct session *session, struct search *candidates,

@@ -51,6 +51,11 @@ enum err history_put(struct directory *directory, uint32_t slot, const struct id
  * and without unknown fields. An empty history is well-formed. */
 bool history_is_well_formed(const struct bytes *packed);
 
+/* Sets *is_retired if the history of the object `id` has a retirement. Any thread may call this.
+ * Returns ERR_NOT_FOUND if the object does not exist. */
+enum err directory_has_retirement(struct directory *directory, uint32_t slot, const struct id *id,
+                                  bool *is_retired);
+
 /* ---- For the code that maintains the table `objects` */
 
 /* Reads the history of the object whose rowid is `place`. out->size is 0 if the object has no

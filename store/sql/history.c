@@ -260,3 +260,31 @@ enum err history_note_change(struct directory *directory, const Craton__Object *
 	Craton__HistoryStep *retired = is_producing ? NULL : fill_step_of_entry(&step, directory);
 	return edit_history(directory, after->slot, &id, edit_retirement, retired);
 }
+
+enum err directory_has_retirement(struct directory *directory, uint32_t slot, const struct id *id,
+                                  bool *is_retired)
+{
+	struct database *reader = nullptr;
+	struct packed_history packed;
+	uint64_t place;
+
+	enum err err = readers_begin(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = database_read_number(
+			reader, DATABASE_BIND(reader, HISTORY_PLACE, SQL_INT(slot), SQL_ID(id)),
+			&place);
+	if (err == ERR_OK)
+		err = history_read_at(reader, place, &packed);
+	readers_return(directory->readers, reader);
+	if (err != ERR_OK)
+		return err;
+
+	Craton__ObjectHistory *history = craton__object_history__unpack(nullptr, packed.size,
+	                                                                packed.data);
+	if (!history)
+		return ERR_NO_MEMORY;
+
+	*is_retired = history->retired != nullptr;
+	craton__object_history__free_unpacked(history, nullptr);
+	return ERR_OK;
+}

@@ -46,6 +46,10 @@ struct loaded_key {
 	 * otherwise NULL. */
 	struct source_key *resident;
 
+	/* The result of the last check of a session copy's source, or 0 before the first
+	 * (node/object/session_copy.h). */
+	_Atomic uint64_t source_check;
+
 	/* The decoded public key and a context that verifies with it, once a check has needed them
 	 * (backend/selftest/result_check.h). */
 	EVP_PKEY *_Atomic public_key;

@@ -17,6 +17,10 @@ extern const struct key_use_flag {
  * A client cannot change them, because an HMAC covers the wrapped key and these attributes. */
 #define CKA_CRATON_COPY_SOURCE (CKA_VENDOR_DEFINED | 0x03720001UL)
 
+/* The most session copies that outlive their source when their own process destroys it. Their
+ * CKA_CRATON_COPY_SOURCE is then empty (node/object/session_copy.h). */
+#define COPIES_RELEASED_MAX 64
+
 /* The CKA_LABEL of the token object from which a session object was copied. */
 #define CKA_CRATON_SOURCE_LABEL (CKA_VENDOR_DEFINED | 0x03720002UL)
 

@@ -14,7 +14,6 @@ activate = 1
 [pkcs11_provider]
 pkcs11-module-path = $MODULE
 pkcs11-module-token-pin = file:$dir/pin
-pkcs11-module-cache-keys = false
 activate = 1
 [req]
 distinguished_name = name

@@ -85,6 +85,7 @@ test('node: rights', executable('test-node-rights', 'rights.c', include_director
 # With the real library in the same process.
 foreach file, link_args : {
   'deferred_check': ['-Wl,--wrap=proofs_are_tokens_unlike'],
+  'session_copy': [],
   'slow_token': [],
   'token_calls': ['-Wl,--wrap=overlap_end,--wrap=background_run,--wrap=background_return_session'],
 }

@@ -106,10 +106,3 @@ enum err show_public(struct catalog *catalog, const struct options *options,
  */
 enum err show_records(struct catalog *catalog, const struct found_keys *keys, json_t *document,
                       struct complaint *complaint);
-
-/*
- * Prints which clients have copied `keys` or have recently used copies, and the command that ends
- * copies in sessions. With --json it prints on stderr. If the audit trail cannot be read, it says
- * on stderr how an administrator can find the copies.
- */
-void key_copies_report(const struct options *options, const struct found_keys *keys);

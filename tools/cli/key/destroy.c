@@ -330,8 +330,6 @@ static enum err destroy_keys(const struct options *options, struct catalog *cata
 		err = destroy_confirmed(options, session, keys, &survey, complaint);
 	if (err == ERR_OK && options->json)
 		key_describe_print_json(catalog, keys, KEY_DESTROYED);
-	if (err == ERR_OK)
-		key_copies_report(options, keys);
 	return err;
 }
 

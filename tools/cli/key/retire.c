@@ -123,8 +123,6 @@ static enum err retire_keys(const struct options *options, struct catalog *catal
 		key_describe_print_json(catalog, keys, KEY_RETIRED);
 	else if (err == ERR_OK)
 		print_result(keys, has_changed);
-	if (err == ERR_OK)
-		key_copies_report(options, keys);
 	return err;
 }
 
