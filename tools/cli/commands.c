@@ -33,6 +33,8 @@ const struct option_text command_option_texts[] = {
 	{ "key revert", "id", "HEX", "the version's CKA_ID; if several have its number" },
 	{ "key revert", "version", "N",
 	  "the version that gets the label; 0 for a key that another program created" },
+	{ "slot purge", "force", NULL, "also erase keys that are held after a partition" },
+	{ "cluster purge", "force", NULL, "also erase keys that are held after a partition" },
 	{ "key wrap", "force", NULL,
 	  "wrap empty input; also wrap without a majority, perhaps under a version that was "
 	  "replaced or destroyed" },
@@ -195,7 +197,7 @@ const struct option_text command_option_texts[] = {
 	    "Works during the period of `craton cluster set keep-destroyed`, also for a slot as " \
 	    "it was before C_InitToken.\n" \
 	    "If another slot has taken its label, --label gives it a new one.") \
-	ROW(slot_purge_run, CURRENT_VIEW, "slot purge", "SLOT", "conf socket yes", \
+	ROW(slot_purge_run, CURRENT_VIEW, "slot purge", "SLOT", "conf force socket yes", \
 	    "erase the destroyed keys of SLOT (an id or a label) before their grace period ends", \
 	    "Also a removed SLOT itself. Only for root on a node. Asks for confirmation on the " \
 	    "terminal.") \
@@ -305,10 +307,10 @@ const struct option_text command_option_texts[] = {
 	    KEY_NAMES " A master key with several versions needs --version.\n" \
 	              "Shows the last use and whether this can be undone, then asks. If the " \
 	              "command is interrupted, run it again.") \
-	ROW(key_undelete_run, PLAIN, "key undelete", "KEY", "conf slot version", \
+	ROW(key_undelete_run, PLAIN, "key undelete", "KEY", "conf slot version yes", \
 	    "bring back a destroyed key, or a pair with its certificates", \
 	    KEY_NAMES " For administrators; it needs no PIN.\nWorks during the period of `craton " \
-	              "cluster set keep-destroyed`.") \
+	              "cluster set keep-destroyed`. Asks if another key has taken the label.") \
 	ROW(key_purge_run, PLAIN, "key purge", "KEY", "conf slot socket version yes", \
 	    "erase a destroyed key before its grace period ends", \
 	    KEY_NAMES "\nOnly for root on a node. Asks for confirmation on the terminal.") \
@@ -416,7 +418,7 @@ const struct option_text command_option_texts[] = {
 	    "Each member checks its state folder, and opens each key from its seal. No key " \
 	    "signs, and applications keep running.\n" \
 	    "Exits with 1 if it finds damage, or if a member could not be checked.") \
-	ROW(cluster_purge_run, CURRENT_VIEW, "cluster purge", NULL, "conf socket yes", \
+	ROW(cluster_purge_run, CURRENT_VIEW, "cluster purge", NULL, "conf force socket yes", \
 	    "erase all destroyed keys and removed slots before their grace period ends", \
 	    "A shortened keep-destroyed takes effect at once. Only for root on a node. Asks for " \
 	    "confirmation on the terminal.") \
@@ -468,7 +470,7 @@ const struct option_text command_option_texts[] = {
 	    "restart it.\n" \
 	    "A member that runs must answer at the address, unless --force is given; a script " \
 	    "only gets a warning.") \
-	ROW(member_remove_run, CURRENT_VIEW, "member remove", "NAME", "conf yes", \
+	ROW(member_remove_run, CURRENT_VIEW, "member remove", "NAME", "conf keep-certificate yes", \
 	    "remove a member permanently, whether it runs or not", \
 	    "Asks for confirmation on the terminal. Its host may join again as a new member.") \
 	ROW(member_set_run, CURRENT_VIEW, "member set", "NODE DUTY", "conf yes", \

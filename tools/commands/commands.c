@@ -262,8 +262,7 @@ static const struct option option_rows[] = {
 	    "read the passphrase of a key or PKCS#12, or the PIN of the authority's token, from "
 	    "this file; default: ask"),
 	ROW(setup.keep_destroyed, "keep-destroyed", "PERIOD",
-	    "how long destroyed keys can be undeleted; such as 7d, or off; default: ask, and off "
-	    "without a terminal"),
+	    "how long destroyed keys can be undeleted; such as 30d, or off; default: 7d"),
 	ROW(setup.is_settings_only, "settings-only", NULL,
 	    "write the node's files for a restore; create no domain and no cluster"),
 	ROW(setup.is_again, "again", NULL,

@@ -43,9 +43,14 @@ struct key_object {
 
 	/*
 	 * For a destroyed object, the time of its destruction and the time until which it can be
-	 * undeleted, in milliseconds since 1970.
+	 * undeleted, in milliseconds since 1970. The second is 0 if the object is kept beyond its
+	 * grace period.
 	 */
 	int64_t destroyed_ms, expires_ms;
+
+	/* True if a member that was cut off has encrypted or wrapped with it after its destruction.
+	 */
+	bool is_used_since;
 
 	/*
 	 * True if no other object in the slot has the id or label that would link it to this one

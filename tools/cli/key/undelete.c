@@ -1,4 +1,5 @@
 /* craton key undelete and craton key purge: a key in its grace period, with all its parts. */
+#include "common/base/terminal/prompt.h"
 #include "common/base/text/shell_word.h"
 #include "tools/cli/key/describe.h"
 #include "tools/cli/slot/purge.h"
@@ -37,11 +38,11 @@ static void print_result(const struct found_key *key, const char *result)
 
 struct namesakes {
 	const struct key_object *owner;
+	size_t count;
 	bool has_version; /* two keys with the label are versions of a master key */
 };
 
-static enum err warn_of_namesake(void *context, struct key_object *object,
-                                 struct complaint *complaint)
+static enum err note_namesake(void *context, struct key_object *object, struct complaint *complaint)
 {
 	struct namesakes *namesakes = context;
 	const struct key_object *owner = namesakes->owner;
@@ -56,37 +57,63 @@ static enum err warn_of_namesake(void *context, struct key_object *object,
 	bool is_version = key_object_shares_versions(owner, object) &&
 	                  (key_object_version(object) || key_object_version(owner));
 	namesakes->has_version |= is_version;
-	if (!is_version || key_object_version(object) == key_object_version(owner))
-		fprintf(stderr,
-		        "craton: the %s of id %s has the label %s too; an application that "
-		        "searches by label may find either\n",
-		        key_describe_class(object), key_describe_id(object, false).text,
-		        key_describe_label(object).text);
+	namesakes->count++;
+	fprintf(stderr,
+	        "craton: the %s of id %s has the label %s too; an application that searches by "
+	        "label may find either\n",
+	        key_describe_class(object), key_describe_id(object, false).text,
+	        key_describe_label(object).text);
 	return ERR_OK;
 }
 
 /* The label was free while the key was destroyed. */
-static void warn_of_namesakes(struct catalog *catalog, const struct key_object *owner)
+static enum err find_namesakes(struct catalog *catalog, struct namesakes *namesakes,
+                               struct complaint *complaint)
 {
+	const struct key_object *owner = namesakes->owner;
 	struct bytes label = key_object_bytes(owner, CKA_LABEL);
 	if (!label.size)
-		return;
-	struct namesakes namesakes = { .owner = owner };
+		return ERR_OK;
+
 	const CK_ATTRIBUTE match[] = { KEY_ATTRIBUTE_NUMBER(CKA_CLASS, key_object_class(owner)),
 		                       { CKA_LABEL, (void *)label.data, label.size } };
 	const struct catalog_query query = { owner->slot, KEY_TEMPLATE(match), false,
 		                             NAMESAKES_MAX };
-	/* The search only serves a warning. */
-	(void)catalog_walk(catalog, &query, warn_of_namesake, &namesakes,
-	                   &(struct complaint){ "" });
+	return catalog_walk(catalog, &query, note_namesake, namesakes, complaint);
+}
+
+static void advise_conversion(const struct key_object *owner)
+{
 	char name[KEY_NAME_SIZE_MAX + 1];
 	snprintf(name, sizeof name, "%.*s", (int)key_object_name(owner).size,
-	         (const char *)label.data);
+	         (const char *)key_object_name(owner).data);
+	fprintf(stderr,
+	        "craton: Java cannot open a slot in which several versions have one label; after "
+	        "the undelete, `craton key convert %s` renames all but the newest\n",
+	        shell_word_quote(name).text);
+}
+
+/* A program that finds its key by label would decrypt or sign with the other key. */
+static enum err confirm_namesakes(const struct options *options, struct catalog *catalog,
+                                  const struct found_keys *keys, struct complaint *complaint)
+{
+	struct namesakes namesakes = {};
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < keys->count; i++) {
+		namesakes.owner = &keys->list[i].parts[0].object;
+		err = find_namesakes(catalog, &namesakes, complaint);
+	}
+
 	if (namesakes.has_version)
-		fprintf(stderr,
-		        "craton: several versions have one label, so Java cannot open the slot; "
-		        "`craton key convert %s` renames all but the newest\n",
-		        shell_word_quote(name).text);
+		advise_conversion(namesakes.owner);
+	if (err != ERR_OK || !namesakes.count || options->yes)
+		return err;
+
+	if (options->json)
+		return complain(complaint, ERR_REFUSED,
+		                "another key has the label, so nothing was undeleted; add --yes to "
+		                "have both");
+	return prompt_yes("Undelete it under the same label? (yes/no)", complaint);
 }
 
 struct certificate_search {
@@ -175,7 +202,6 @@ static enum err undelete_parts(struct catalog *catalog, const struct found_key *
 	print_result(key, "back");
 	if (json_result_is_wanted())
 		put_undeleted(catalog, key->parts[0]);
-	warn_of_namesakes(catalog, &key->parts[0].object);
 	return ERR_OK;
 }
 
@@ -203,8 +229,9 @@ static enum err undelete_keys(const struct options *options, struct catalog *cat
                               struct key_search *search, struct found_keys *keys,
                               struct complaint *complaint)
 {
-	(void)options;
 	enum err err = find_destroyed(catalog, search, keys, complaint);
+	if (err == ERR_OK)
+		err = confirm_namesakes(options, catalog, keys, complaint);
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
 		err = undelete_key(catalog, &keys->list[i], complaint);
 	return err;
@@ -233,8 +260,9 @@ static enum err purge_key(struct catalog *catalog, const struct options *options
 	const struct key_object *owner = &key->parts[0].object;
 	Craton__Purge purge = CRATON__PURGE__INIT;
 	char subject[256];
-	snprintf(subject, sizeof subject, "The destroyed key %s (id %s)",
-	         key_describe_label(owner).text, key_describe_id(owner, false).text);
+	snprintf(subject, sizeof subject, "The destroyed key %s (id %s)%s",
+	         key_describe_label(owner).text, key_describe_id(owner, false).text,
+	         owner->is_used_since ? ", and the data that it has encrypted since," : "");
 	enum err err = found_key_check_name(key, "purge", complaint);
 	if (err == ERR_OK)
 		err = purge_confirm(&catalog->admin, options, subject, complaint);

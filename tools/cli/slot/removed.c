@@ -61,6 +61,15 @@ static const char *name_cause(const Craton__Destroyed *slot)
 	return slot->is_removed ? "removed" : "initialised";
 }
 
+/* A slot is kept beyond its grace period after a partition (store/object/partition.h). */
+static void add_end(struct table *table, const Craton__Destroyed *slot)
+{
+	if (slot->expires_ms)
+		table_add(table, "%s", status_format_time(slot->expires_ms).text);
+	else
+		table_add(table, "%s", *slot->used_by ? "held:used" : "held");
+}
+
 /* The first column is no number, so that a script does not take a row for that of a slot that
  * exists. */
 void removed_slots_print(FILE *out, const struct removed_slots *slots, const char *name)
@@ -76,7 +85,7 @@ void removed_slots_print(FILE *out, const struct removed_slots *slots, const cha
 		table_add(&table, "%s", slot->label);
 		table_add(&table, "%" PRIu64, slot->objects);
 		table_add(&table, "%s", status_format_time(slot->destroyed_ms).text);
-		table_add(&table, "%s", status_format_time(slot->expires_ms).text);
+		add_end(&table, slot);
 		table_add(&table, "%" PRIu64, slot->number);
 	}
 	table_print(&table, out);
@@ -93,7 +102,9 @@ json_t *removed_slots_to_json(const struct removed_slots *slots)
 		json_put_text(object, "was", name_cause(slot));
 		json_put_unsigned(object, "objects", slot->objects);
 		json_put_signed(object, "destroyed_ms", slot->destroyed_ms);
-		json_put_signed(object, "expires_ms", slot->expires_ms);
+		json_put(object, "expires_ms",
+		         slot->expires_ms ? json_integer(slot->expires_ms) : json_null());
+		json_put_bool(object, "used_since", *slot->used_by);
 		json_put_unsigned(object, "number", slot->number);
 	}
 	return array;
@@ -152,6 +163,19 @@ static enum err refuse_used_id(const Craton__Destroyed *slot, const Craton__Slot
 	                slot->slot, slot->number);
 }
 
+/* The nodes decide. This check keeps approvers from voting for a request that must fail. */
+static enum err check_label(const Craton__SlotListReply *present, const char *label,
+                            struct complaint *complaint)
+{
+	for (size_t i = 0; *label && i < present->n_list; i++)
+		if (strcmp(present->list[i]->label, label) == 0)
+			return complain(complaint, ERR_REFUSED,
+			                "nothing was undeleted: slot %" PRIu32
+			                " has the label %s; choose a new one with --label",
+			                present->list[i]->slot, label);
+	return ERR_OK;
+}
+
 /* `cratond domain replace` leaves the PINs of a removed slot pending. */
 static void print_pins(uint32_t id, const Craton__SlotInfo *info)
 {
@@ -207,6 +231,12 @@ static enum err undelete_slot(struct admin *admin, const struct options *options
 	const Craton__SlotInfo *user = slot_with_id(slots->reply->slot_list, slot->slot);
 	if (user)
 		return refuse_used_id(slot, user, complaint);
+
+	const char *label = options->label && *options->label ? options->label : slot->label;
+	enum err err = check_label(slots->reply->slot_list, label, complaint);
+	if (err != ERR_OK)
+		return err;
+
 	uint64_t number = slot->number;
 	body.slot = slot->slot;
 	body.is_slot = true;
@@ -214,7 +244,7 @@ static enum err undelete_slot(struct admin *admin, const struct options *options
 	body.n_numbers = 1;
 	if (options->label)
 		body.label = (char *)(uintptr_t)options->label;
-	enum err err = admin_mutate_retrying(admin, REQUEST_FOR(undelete, &body), NULL, complaint);
+	err = admin_mutate_retrying(admin, REQUEST_FOR(undelete, &body), NULL, complaint);
 	if (err == ERR_OK)
 		print_result(slot, admin);
 	return err;
