@@ -343,8 +343,17 @@ RULE(FINDING_CALLS_ON_ONE_MEMBER, "calls_on_one_member", NOTE, 0, "$1", LIST_CAL
 RULE(FINDING_NEARLY_FULL, "directory_nearly_full", WARNING, TRAIT_CLAUSE,
 	"the directory holds $1 KiB, and the disk of $2 allows $3 KiB: at that size new objects "
 	"are refused",
-	"destroy objects (with keep-destroyed also purge them), or give that node more space. "
+	"destroy objects and purge them, or give that node more space. "
 	"`craton slot set` limits a slot")
+RULE(FINDING_DESTROYED_USED, "destroyed_key_used", WARNING, TRAIT_CLAUSE,
+	"a member that was cut off has encrypted or wrapped with keys after their destruction, so "
+	"they are kept: $1",
+	"`craton key list` and `craton slot list` mark them. Undelete each one whose data you "
+	"need, and purge the others")
+RULE(FINDING_DESTROYED_HELD, "destroyed_key_held", NOTE, TRAIT_CLAUSE,
+	"destroyed objects and slots are kept beyond their grace period, because $2 may still use "
+	"them: $1",
+	"they expire when that member is back in contact, or is removed")
 RULE(FINDING_UPGRADE_READY, "upgrade_ready", NOTE, TRAIT_CLAUSE,
 	"every node supports the formats of $1",
 	"`craton cluster upgrade` switches them on now, otherwise that happens in $2 h; afterwards "

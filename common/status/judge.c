@@ -204,6 +204,16 @@ static void judge_backups(const struct judging *judging, const Craton__Status *f
 		                             .text));
 }
 
+static void judge_destroyed(const struct judging *judging, const Craton__GraceStatus *grace)
+{
+	if (grace && grace->used_since)
+		judge_report(judging, FINDING_DESTROYED_USED, CLUSTER,
+		             DETAILS(NUMBER(grace->used_since)));
+	if (grace && grace->n_unconfirmed)
+		judge_report(judging, FINDING_DESTROYED_HELD, CLUSTER,
+		             DETAILS(NUMBER(grace->awaiting_members), grace->unconfirmed[0]));
+}
+
 static void judge_spare(const struct judging *judging, const Craton__SpareToken *spare)
 {
 	static const enum finding_id findings[] = {
@@ -312,6 +322,7 @@ static void judge_facts(const struct judging *judging, const Craton__Status *fac
 		judge_report(judging, FINDING_NEARLY_FULL, CLUSTER,
 		             DETAILS(NUMBER(facts->directory_bytes >> 10), facts->least_space,
 		                     NUMBER(facts->directory_bytes_max >> 10)));
+	judge_destroyed(judging, facts->grace);
 	judge_upgrade(judging, facts);
 	judge_libraries(judging);
 	size_t act_count = status_are_approvals_well_formed(facts->approvals)

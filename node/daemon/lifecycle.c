@@ -85,6 +85,7 @@ static void setting_changed(void *context)
 
 	if (!node->token)
 		return;
+	usage_wake(node->usage);
 	proofs_wake(node->proofs);
 	agreement_wake(node->agreement);
 	residents_wake(node->residents);

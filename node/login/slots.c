@@ -236,7 +236,8 @@ static enum err list_destroyed(void *context, const Craton__Destroyed *destroyed
 	item->objects = destroyed->objects;
 	item->is_removed = destroyed->is_removed;
 	item->label = strdup(destroyed->label);
-	return item->label ? ERR_OK : ERR_NO_MEMORY;
+	item->used_by = strdup(destroyed->used_by);
+	return item->label && item->used_by ? ERR_OK : ERR_NO_MEMORY;
 }
 
 /* Adds the grace period for destroyed objects, and the removed slots if an administrator asks. */

@@ -44,6 +44,15 @@ static bool describe_failure(const Craton__Reply *reply, struct answer_text *nam
 
 /* ---- Uses of keys */
 
+/* Returns true if `call` has made data that is lost without its key. */
+static bool has_protected_data(const struct usage_call *call)
+{
+	if (!call->object || !call->is_use || call->failure)
+		return false;
+	return strcmp(call->action, "encrypt") == 0 || strcmp(call->action, "wrap") == 0 ||
+	       strcmp(call->action, "encapsulate") == 0;
+}
+
 static void count_object(struct node *node, struct usage_call call,
                          const struct usage_object *object)
 {
@@ -54,12 +63,13 @@ static void count_object(struct node *node, struct usage_call call,
 	if (object && object->is_copy && !call.detail)
 		call.detail = AUDIT_DETAIL_COPY;
 
-	/* `craton key` finds the users of session copies by looking for audit records whose detail
-	 * equals AUDIT_DETAIL_COPY. A KMIP client's name would be added to the detail and break
-	 * that match, so it is left out. */
+	/* `craton key` of release 0.6.0 looks for audit records whose detail equals
+	 * AUDIT_DETAIL_COPY. A KMIP client's name would be added to the detail and break that
+	 * match, so it is left out. */
 	if (object && object->is_copy)
 		call.kmip_client = NULL;
 
+	call.is_cut_off = has_protected_data(&call) && !consensus_in_contact(node->consensus);
 	usage_count(node->usage, &call);
 }
 

@@ -67,6 +67,7 @@ static Craton__UsageSum *make_message(struct sum *sum, struct sum_message *out)
 
 	out->sum.record = record;
 	out->sum.used_ms = sum->is_use ? sum->last_ms : 0;
+	out->sum.cut_off_ms = sum->is_use ? sum->cut_off_ms : 0;
 	out->sum.is_use_only = sum->is_use_only;
 	return &out->sum;
 }

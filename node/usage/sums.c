@@ -281,6 +281,7 @@ static struct sum *create_sum(const struct sum_key *key, int64_t now_ms)
 	sum->share = key->share;
 	sum->claim_share = key->claim_share;
 	sum->first_ms = sum->last_ms = now_ms;
+	sum->cut_off_ms = key->call.is_cut_off ? now_ms : 0;
 	sum->count = 1;
 	sum->slot = key->call.slot;
 	sum->has_object = object != NULL;
@@ -312,6 +313,8 @@ static void extend_sum(struct sum *sum, const struct usage_call *call, int64_t n
 	sum->count++;
 	if (now_ms > sum->last_ms)
 		sum->last_ms = now_ms;
+	if (call->is_cut_off)
+		sum->cut_off_ms = now_ms;
 
 	merge_origin(sum->origin, call->origin);
 	if (strcmp(sum->program, call->program) != 0)

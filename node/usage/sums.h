@@ -50,6 +50,10 @@ struct usage_call {
 	/* True if the call, when it succeeds, updates the object's time of last use. */
 	bool is_use;
 
+	/* True if the call has encrypted or wrapped with the object while the node was out of
+	 * contact, and so may not have known of its destruction (store/object/partition.h). */
+	bool is_cut_off;
+
 	/* True if the client has chosen the texts. Such calls have the smaller share of refused
 	 * calls. */
 	bool is_reported;
@@ -68,6 +72,9 @@ struct sum {
 
 	/* The wall clock times of the first and the last counted call, in milliseconds. */
 	int64_t first_ms, last_ms;
+
+	/* The time of the last call with usage_call.is_cut_off, or 0. */
+	int64_t cut_off_ms;
 
 	uint64_t count;
 	uint32_t slot;

@@ -12,7 +12,9 @@
 #include "node/usage/spool.h"
 #include "store/audit.h"
 #include "store/level.h"
+#include "store/object/partition.h"
 #include "common/messages/bytes.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -102,6 +104,7 @@ static enum err propose_event(struct node *node, const Craton__UsageCounted *cou
 
 	own.node = node->config->name;
 	own.node_id = (uint64_t)node->config->id;
+	own.sent_ms = clock_wall_ms();
 
 	if (deadline_passed(deadline))
 		return ERR_TIMEOUT;
@@ -229,12 +232,11 @@ enum err usage_flush(struct usage *usage, deadline_ms deadline)
 	return claim_and_propose(usage, 0, deadline);
 }
 
-/* One run of the thread. Proposes the waiting records, and returns the time in milliseconds until
- * the next run. Unless a record is urgent, nothing is proposed in the first minute after the start,
- * so that the node has caught up by then. */
-static int64_t run_turn(void *context)
+/* Proposes the waiting records, and returns the time in milliseconds until that is due again.
+ * Unless a record is urgent, nothing is proposed in the first minute after the start, so that the
+ * node has caught up by then. */
+static int64_t propose_records(struct usage *usage)
 {
-	struct usage *usage = context;
 	bool is_urgent = atomic_exchange(&usage->is_urgent, false);
 	if (!is_urgent && !deadline_passed(usage->first_turn))
 		return deadline_left(usage->first_turn);
@@ -245,6 +247,56 @@ static int64_t run_turn(void *context)
 
 	atomic_store(&usage->is_urgent, true);
 	return RETRY_MS;
+}
+
+/* Tells the cluster that this node cannot use the keys that are destroyed so far, and has reported
+ * all its uses of them (store/object/partition.h). */
+static enum err confirm_destructions(struct usage *usage)
+{
+	struct node *node = usage->node;
+	struct setting_name name = setting_name_member(SETTING_CONFIRMED,
+	                                               (uint64_t)node->config->id);
+	deadline_ms deadline = deadline_in(TURN_MS);
+	struct setting_event setting;
+	char index[24];
+
+	/* At this index the keys have left the key cache too. */
+	snprintf(index, sizeof index, "%" PRIu64, consensus_applied(node->consensus));
+
+	enum err err = check_cluster(node);
+	if (err == ERR_OK)
+		err = usage_flush(usage, deadline);
+	if (err != ERR_OK)
+		return err;
+
+	setting_event_init(&setting, name.text, index, strlen(index));
+	return node_propose(node, nullptr, &setting.event, deadline);
+}
+
+/* Returns the time in milliseconds until a confirmation may be due. */
+static int64_t confirm_if_due(struct usage *usage)
+{
+	struct node *node = usage->node;
+	int64_t wait_ms;
+	if (!node->token)
+		return MINUTE_MS;
+
+	if (directory_confirmation_wait(node->directory, (uint64_t)node->config->id, &wait_ms) !=
+	    ERR_OK)
+		return RETRY_MS;
+	if (wait_ms)
+		return wait_ms;
+
+	/* A confirmation changes a setting, which wakes this thread again. */
+	return confirm_destructions(usage) == ERR_OK ? MINUTE_MS : RETRY_MS;
+}
+
+/* One run of the thread. Returns the time in milliseconds until the next. */
+static int64_t run_turn(void *context)
+{
+	int64_t records_ms = propose_records(context);
+	int64_t confirmation_ms = confirm_if_due(context);
+	return records_ms < confirmation_ms ? records_ms : confirmation_ms;
 }
 
 /* ---- start and stop */
@@ -331,6 +383,12 @@ static void request_turn(struct usage *usage)
 {
 	atomic_store(&usage->is_urgent, true);
 	routine_wake(usage->routine);
+}
+
+void usage_wake(struct usage *usage)
+{
+	if (usage)
+		routine_wake(usage->routine);
 }
 
 void usage_count(struct usage *usage, const struct usage_call *call)

@@ -29,6 +29,10 @@ void usage_destroy(struct usage *usage);
 
 /* ---- Any thread may call the functions below. */
 
+/* Makes the thread look whether it has destructions to confirm (store/object/partition.h). Call
+ * this when a setting has changed. Accepts NULL. */
+void usage_wake(struct usage *usage);
+
 /* Counts `call` in memory, in the sum for the present minute. Never waits for a disk or for another
  * node. */
 void usage_count(struct usage *usage, const struct usage_call *call);

@@ -1,6 +1,6 @@
 /* Keeps destroyed objects and slots for the grace period, and undeletes them
  * (store/object/destroyed.h). Kept objects still count towards their slot's quota, so an undelete
- * needs no check of the quota. */
+ * needs no check of the quota. A held object comes back even if it exceeds the quota. */
 #include "store/audit/audit_trail.h"
 #include "store/apply/holdings.h"
 #include "store/event.h"
@@ -150,13 +150,15 @@ static enum err find_kept(struct directory *directory, uint32_t slot, uint64_t n
                           Craton__Destroyed **out, struct request_record *record)
 {
 	struct grace grace;
+	uint64_t confirmed = 0;
 	*out = NULL;
 
 	enum err err = grace_get(directory, &grace);
 	if (err == ERR_OK)
+		err = partition_read_confirmed(&directory->writer, &confirmed);
+	if (err == ERR_OK)
 		err = destroyed_read(&directory->writer, number, out);
-	if (err == ERR_OK && (*out)->slot == slot &&
-	    grace.now_ms < grace_get_end_ms(&grace, (*out)->expires_ms))
+	if (err == ERR_OK && (*out)->slot == slot && destroyed_is_kept(*out, &grace, confirmed))
 		return ERR_OK;
 
 	craton__destroyed__free_unpacked(*out, NULL);
@@ -197,6 +199,8 @@ static enum err restore_object(struct directory *directory, uint64_t index, uint
 {
 	Craton__Destroyed *destroyed;
 	enum err err = destroyed_read(&directory->writer, number, &destroyed);
+	if (err == ERR_OK)
+		err = held_end(directory, destroyed);
 	if (err == ERR_OK)
 		err = table_destroyed_remove(directory, number);
 	if (err == ERR_OK)

@@ -71,10 +71,58 @@ static enum err prune_row(struct pruning *pruning, uint64_t number)
 		err = destroyed_record(pruning->directory, destroyed,
 		                       pruning->is_purge ? "purge" : "expire", !pruning->is_purge);
 	if (err == ERR_OK)
+		err = held_end(pruning->directory, destroyed);
+	if (err == ERR_OK)
 		err = remove_contents(pruning, destroyed);
 
 	craton__destroyed__free_unpacked(destroyed, NULL);
 	return err;
+}
+
+static enum err hold_row(struct pruning *pruning, uint64_t number)
+{
+	Craton__Destroyed *destroyed;
+	enum err err = destroyed_read(&pruning->directory->writer, number, &destroyed);
+	if (err == ERR_OK)
+		err = held_begin(pruning->directory, destroyed, DESTROYED_AWAITS_MEMBER);
+
+	craton__destroyed__free_unpacked(destroyed, NULL);
+	pruning->left--;
+	return err;
+}
+
+/* Prunes the rows whose period has ended, or holds them if a member has not confirmed them. */
+static enum err expire_due(struct pruning *pruning, const struct grace *grace)
+{
+	struct database *writer = &pruning->directory->writer;
+	struct number_query first = { .statement = DESTROYED_FIRST_DUE };
+	uint64_t confirmed;
+
+	enum err err = partition_read_confirmed(writer, &confirmed);
+	while (err == ERR_OK && pruning->left &&
+	       (err = destroyed_query(writer, &first)) == ERR_OK) {
+		uint64_t number = first.results[0];
+		int64_t expires_ms = (int64_t)first.results[1];
+		if (grace_get_end_ms(grace, expires_ms) > grace->now_ms)
+			break;
+
+		if (number > confirmed && expires_ms != DESTROYED_PURGED)
+			err = hold_row(pruning, number);
+		else
+			err = prune_row(pruning, number);
+	}
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* Prunes the held rows that all members have confirmed by now. */
+static enum err expire_released(struct pruning *pruning)
+{
+	enum err err = ERR_OK;
+	uint64_t number;
+	while (err == ERR_OK && pruning->left &&
+	       (err = partition_find_released(&pruning->directory->writer, &number)) == ERR_OK)
+		err = prune_row(pruning, number);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
 static enum err apply_tick(struct directory *directory, const Craton__Event *event,
@@ -82,7 +130,6 @@ static enum err apply_tick(struct directory *directory, const Craton__Event *eve
 {
 	(void)event;
 	struct pruning pruning = { directory, false, DESTROYED_PRUNE_MAX };
-	struct number_query first = { .statement = DESTROYED_FIRST_DUE };
 	struct grace grace;
 
 	if (directory->level < RETENTION_LEVEL)
@@ -93,11 +140,11 @@ static enum err apply_tick(struct directory *directory, const Craton__Event *eve
 	if (err == ERR_OK && grace.now_ms >= grace.longer_end_ms)
 		err = grace_end_longer(directory, &grace);
 
-	while (err == ERR_OK && pruning.left &&
-	       (err = destroyed_query(&directory->writer, &first)) == ERR_OK &&
-	       grace_get_end_ms(&grace, (int64_t)first.results[1]) <= grace.now_ms)
-		err = prune_row(&pruning, first.results[0]);
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
+	if (err == ERR_OK)
+		err = expire_due(&pruning, &grace);
+	if (err == ERR_OK && grace.now_ms >= grace.hold_ms)
+		err = expire_released(&pruning);
+	return err;
 }
 
 const struct event_kind event_tick = { apply_tick, NULL, NULL, EVENT_REVOKES_NOTHING };

@@ -6,6 +6,7 @@
  * event. */
 #include "common/base/array.h"
 #include "store/event.h"
+#include "store/object/destroyed_private.h"
 #include "store/object/history.h"
 #include "store/parts.h"
 
@@ -79,6 +80,8 @@ static enum err apply_usage_counted(struct directory *directory, const Craton__E
 
 	for (size_t i = 0; err == ERR_OK && i < change->n_sums; i++)
 		err = apply_sum(directory, change->node, change->sums[i]);
+	if (err == ERR_OK)
+		err = held_note_uses(directory, change);
 
 	uint64_t mark[] = { change->run, change->number };
 	return err == ERR_OK

@@ -1,7 +1,8 @@
 /* Destroyed objects and slots can be undeleted during a *grace period*. While the setting
  * keep-destroyed is on, the directory keeps them until their period ends on the retention clock
  * (store/object/retention.h). Each is stored as a Destroyed message (common/messages/craton.proto),
- * whose number is the log index of the destruction.
+ * whose number is the log index of the destruction. A partition can prolong the period
+ * (store/object/partition.h).
  *
  * A slot is destroyed when it is removed, or when C_InitToken erases it. Its objects then stay in
  * the table `objects`, under a slot number that is called their *shelf* (Destroyed.shelf). For a
@@ -35,8 +36,9 @@ bool undelete_is_well_formed(const Craton__Undelete *undelete);
  * formats) is below DESTROYED_LEVEL, nothing is kept and they find nothing. */
 
 /* A callback that receives one destroyed object or slot. `destroyed` is valid only during the call,
- * and its expires_ms has been converted to wall clock time. The callback must not use the
- * directory. If it returns an error, the iteration stops and returns that error. */
+ * and its expires_ms has been converted to wall clock time, or to 0 if it is held. The callback
+ * must not use the directory. If it returns an error, the iteration stops and returns that
+ * error. */
 typedef enum err destroyed_visitor(void *context, const Craton__Destroyed *destroyed);
 
 /* Calls `visit` for each object of `slot` that can be undeleted, in the order of Destroyed.number.

@@ -15,6 +15,11 @@
  * a slot cannot be undeleted. */
 #define DESTROYED_PURGED 0
 
+/* The values of Destroyed.expires_ms for a held object or slot (store/object/partition.h). It waits
+ * for a member's confirmation, or for the owner's decision. No clock reaches these times. */
+#define DESTROYED_AWAITS_MEMBER (INT64_MAX / 2 - 1)
+#define DESTROYED_AWAITS_OWNER (INT64_MAX / 2)
+
 /* ---- store/object/grace.c: the length of the period */
 
 /* The state that decides how long destroyed objects are kept. A shortened keep-destroyed takes
@@ -76,6 +81,40 @@ enum err grace_end_longer(struct directory *directory, const struct grace *grace
 /* Gives all kept objects and slots at least a whole grace period from the current time, or one day
  * if the period is off. It is called when the cluster is restored or recovered. */
 enum err grace_restart(struct directory *directory);
+
+/* ---- store/object/partition.c: the members' confirmations */
+
+/* Reads the index up to which the member `id` has confirmed the destructions. */
+enum err partition_read_member(struct database *database, uint64_t id, uint64_t *index);
+
+/* Reads the index up to which all members with a token have confirmed the destructions. It is
+ * UINT64_MAX below SAFE_GRACE_LEVEL. */
+enum err partition_read_confirmed(struct database *database, uint64_t *index);
+
+/* Finds the oldest row that was held for members who have all confirmed it since. Returns
+ * ERR_NOT_FOUND if there is none. */
+enum err partition_find_released(struct database *database, uint64_t *number);
+
+/* Returns true if the stored `destroyed` is marked as held, and so counts towards no quota. */
+bool destroyed_is_held(const Craton__Destroyed *destroyed);
+
+/* Returns true if the stored `destroyed` can be undeleted. `confirmed` is the result of
+ * partition_read_confirmed. */
+bool destroyed_is_kept(const Craton__Destroyed *destroyed, const struct grace *grace,
+                       uint64_t confirmed);
+
+/* ---- store/apply/held.c: holding destroyed objects and slots */
+
+/* Holds `destroyed`, and takes it out of its slot's quota. `reason` is DESTROYED_AWAITS_MEMBER or
+ * DESTROYED_AWAITS_OWNER. */
+enum err held_begin(struct directory *directory, Craton__Destroyed *destroyed, int64_t reason);
+
+/* Counts `destroyed` towards its slot's quota again if it is held, even beyond the limit. Must be
+ * called before its row is undeleted or pruned. */
+enum err held_end(struct directory *directory, const Craton__Destroyed *destroyed);
+
+/* Holds the objects and slots that `event` shows to have been used after their destruction. */
+enum err held_note_uses(struct directory *directory, const Craton__UsageCounted *event);
 
 /* ---- store/sql/destroyed.c: the table `destroyed` */
 

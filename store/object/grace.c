@@ -73,7 +73,7 @@ static enum err check_idle(struct directory *directory, bool *is_idle)
 {
 	struct number_query first = { .statement = DESTROYED_FIRST_DUE };
 	*is_idle = false;
-	if (directory->level < BOUND_KEY_LEVEL || directory->state.objects)
+	if (directory->level < SAFE_GRACE_LEVEL || directory->state.objects)
 		return ERR_OK;
 
 	enum err err = destroyed_query(&directory->writer, &first);
@@ -168,7 +168,7 @@ enum err grace_note_gate(struct directory *directory, uint32_t old_level)
 {
 	struct grace grace;
 	bool is_idle = false;
-	if (old_level >= BOUND_KEY_LEVEL || directory->level < BOUND_KEY_LEVEL)
+	if (old_level >= SAFE_GRACE_LEVEL || directory->level < SAFE_GRACE_LEVEL)
 		return ERR_OK;
 
 	/* `cratond init` may have shortened the period just before the gate opened. */

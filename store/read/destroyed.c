@@ -7,6 +7,9 @@ struct grace_reading {
 	struct database *reader;
 	struct retention_time time;
 	struct grace grace;
+
+	/* The result of partition_read_confirmed. Only listings read it. */
+	uint64_t confirmed;
 };
 
 /* Begins a read transaction, and fills in `reading`. The caller ends it by passing reading->reader
@@ -45,9 +48,12 @@ static enum err visit_row(const struct grace_reading *reading, const struct dest
 	if (err != ERR_OK)
 		return err;
 
+	bool is_kept = destroyed_is_kept(destroyed, &reading->grace, reading->confirmed);
 	int64_t end_ms = grace_get_end_ms(&reading->grace, destroyed->expires_ms);
-	destroyed->expires_ms = retention_to_wall_ms(reading->time, end_ms);
-	if (end_ms > reading->time.now_ms && (!visit->life || visit->life == destroyed->life))
+	bool is_held = destroyed_is_held(destroyed) || end_ms <= reading->time.now_ms;
+
+	destroyed->expires_ms = is_held ? 0 : retention_to_wall_ms(reading->time, end_ms);
+	if (is_kept && (!visit->life || visit->life == destroyed->life))
 		err = visit->visitor(visit->context, destroyed);
 
 	craton__destroyed__free_unpacked(destroyed, NULL);
@@ -72,6 +78,8 @@ static enum err run_visit(struct directory *directory, const struct destroyed_vi
 		return ERR_OK;
 
 	enum err err = begin_reading(directory, &reading);
+	if (err == ERR_OK)
+		err = partition_read_confirmed(reading.reader, &reading.confirmed);
 	if (err == ERR_OK)
 		err = visit_rows(&reading, visit);
 	readers_return(directory->readers, reading.reader);
@@ -135,6 +143,15 @@ static enum err count_kept(struct database *reader, Craton__GraceStatus *out)
 	return err;
 }
 
+static enum err count_held(struct database *reader, int64_t reason, uint64_t *count)
+{
+	struct number_query rows = { .statement = DESTROYED_COUNT_EXPIRING,
+		                     .arguments = { (uint64_t)reason } };
+	enum err err = destroyed_query(reader, &rows);
+	*count = rows.results[0];
+	return err;
+}
+
 enum err directory_grace_status(struct directory *directory, Craton__GraceStatus *out)
 {
 	struct grace_reading reading;
@@ -145,8 +162,17 @@ enum err directory_grace_status(struct directory *directory, Craton__GraceStatus
 	enum err err = begin_reading(directory, &reading);
 	if (err == ERR_OK)
 		err = count_kept(reading.reader, out);
+	if (err == ERR_OK)
+		err = count_held(reading.reader, DESTROYED_AWAITS_MEMBER, &out->awaiting_members);
+	if (err == ERR_OK)
+		err = count_held(reading.reader, DESTROYED_AWAITS_OWNER, &out->used_since);
+
+	bool is_chosen = false;
+	if (err == ERR_OK)
+		err = grace_read_is_chosen(reading.reader, &is_chosen);
 	readers_return(directory->readers, reading.reader);
 
+	out->is_chosen = is_chosen;
 	out->period_ms = grace_get_period_ms(&reading.grace);
 	out->next_period_ms = reading.grace.setting_ms;
 	if (out->next_period_ms != out->period_ms)
@@ -178,8 +204,18 @@ enum err destroyed_read_due(struct database *database, int64_t now_ms, int64_t *
 		*due_ms = grace.longer_end_ms;
 
 	err = query_at_any_level(database, &first);
-	if (err == ERR_OK && grace_get_end_ms(&grace, (int64_t)first.results[1]) < *due_ms)
-		*due_ms = grace_get_end_ms(&grace, (int64_t)first.results[1]);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+
+	int64_t end_ms = grace_get_end_ms(&grace, (int64_t)first.results[1]);
+	if (end_ms < DESTROYED_AWAITS_MEMBER && end_ms < *due_ms)
+		*due_ms = end_ms;
+
+	/* A row whose hold has ended is due at once, unless a restore has postponed everything. */
+	uint64_t released;
+	err = partition_find_released(database, &released);
+	if (err == ERR_OK && grace.hold_ms < *due_ms)
+		*due_ms = grace.hold_ms;
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 

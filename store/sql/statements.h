@@ -88,7 +88,8 @@ static const char *const statement_text[STATEMENT_COUNT] = {
 	[DESTROYED_COUNT] = "SELECT count(*) FROM destroyed",
 	[DESTROYED_SLOTS_COUNT] = "SELECT count(*), sum(objects) FROM destroyed INDEXED BY "
 				  "destroyed_slots WHERE is_slot = 1",
-	[DESTROYED_USAGE] = "SELECT sum(objects), sum(bytes) FROM destroyed WHERE slot = ?1",
+	[DESTROYED_USAGE] = "SELECT sum(objects), sum(bytes) FROM destroyed WHERE slot = ?1 AND "
+			    "+expires < 0x3ffffffffffffffe", /* DESTROYED_AWAITS_MEMBER */
 	[DESTROYED_OBJECTS_FROM] = "SELECT body FROM destroyed WHERE slot = ?2 AND number > ?1 AND "
 				   "+is_slot = 0 ORDER BY number",
 	[DESTROYED_SLOTS_FROM] = "SELECT body FROM destroyed INDEXED BY destroyed_slots WHERE "
@@ -99,6 +100,9 @@ static const char *const statement_text[STATEMENT_COUNT] = {
 			       "WHERE is_slot = 1 AND shelf = ?1",
 	[DESTROYED_FIRST_DUE] =
 		"SELECT number, expires FROM destroyed ORDER BY expires, number LIMIT 1",
+	[DESTROYED_FIRST_EXPIRING] =
+		"SELECT number FROM destroyed WHERE expires = ?1 ORDER BY number LIMIT 1",
+	[DESTROYED_COUNT_EXPIRING] = "SELECT count(*) FROM destroyed WHERE expires = ?1",
 	[DESTROYED_BETWEEN] = "SELECT number FROM destroyed WHERE number BETWEEN ?1 AND ?2 ORDER "
 			      "BY number LIMIT 1",
 	[DESTROYED_BETWEEN_OF_SLOT] = "SELECT number FROM destroyed WHERE slot = ?3 AND number "

@@ -16,6 +16,7 @@
 #include "node/request/context.h"
 #include "store/cluster/backup_mark.h"
 #include "store/object/destroyed.h"
+#include "store/object/partition.h"
 #include "store/transfer/refounding.h"
 #include "store/repair.h"
 #include "store/size.h"
@@ -301,7 +302,8 @@ static bool add_space(struct node *node, Craton__Status *body)
 static bool add_grace(struct node *node, Craton__Status *body)
 {
 	body->grace = malloc(sizeof *body->grace);
-	return body->grace && directory_grace_status(node->directory, body->grace) == ERR_OK;
+	return body->grace && directory_grace_status(node->directory, body->grace) == ERR_OK &&
+	       directory_name_unconfirmed(node->directory, body->grace) == ERR_OK;
 }
 
 /* Adds the approvers and the open requests for approval. The requests' descriptions are blanked,

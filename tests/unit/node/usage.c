@@ -9,7 +9,9 @@
 #include "node/usage/batch.h"
 #include "node/usage/spool.h"
 #include "store/audit.h"
+#include "store/object/destroyed.h"
 #include "store/object/history.h"
+#include "store/object/partition.h"
 #include "common/base/path.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
@@ -166,6 +168,41 @@ static void source_of_a_copy_cannot_be_changed_or_removed(void)
 	CHECK_EQUAL(rv_of(copy(&ref, FLAGS({ CKA_TOKEN, false }))), CKR_OBJECT_HANDLE_INVALID);
 	reply_free(reply);
 	reply_free(key.reply);
+}
+
+/* Wraps under a new key, destroys that key in the same millisecond, and runs the thread until it
+ * has confirmed that. Returns the number of keys that are held for a use. */
+static uint64_t wrap_and_destroy(bool is_in_contact)
+{
+	struct key with = wrapping_key(), key = loose_key(false);
+	Craton__GraceStatus status;
+	struct id id;
+	int64_t wait_ms;
+	id_from_bytes(&id, with.ref.id.data, ID_SIZE);
+
+	fake_contact(is_in_contact);
+	CHECK_EQUAL(rv_of(wrap(&with.ref, &key.ref)), CKR_OK);
+	fake_contact(true);
+	CHECK_EQUAL(destroy(&id, nullptr), CKR_OK);
+
+	stepped_clock_advance(CONFIRMATION_DELAY_MS);
+	routines_run_turn(house.node->usage);
+	CHECK_EQUAL(directory_confirmation_wait(house.node->directory, (uint64_t)house.config.id,
+	                                        &wait_ms),
+	            ERR_OK);
+	CHECK_EQUAL(wait_ms, CONFIRMATION_DELAY_MS);
+
+	CHECK_EQUAL(directory_grace_status(house.node->directory, &status), ERR_OK);
+	reply_free(key.reply);
+	reply_free(with.reply);
+	return status.used_since;
+}
+
+static void use_without_contact_is_reported_before_the_destruction_is_confirmed(void)
+{
+	begin_test();
+	CHECK_EQUAL(wrap_and_destroy(true), 0);
+	CHECK_EQUAL(wrap_and_destroy(false), 1);
 }
 
 static void restart_node(void)
@@ -582,6 +619,7 @@ TESTS_WITH("node/usage", begin, close_house, SAY(sum_is_proposed_when_its_minute
            SAY(refused_purge_is_recorded_for_the_slot_that_it_names),
            SAY(uses_of_session_copies_count_under_their_source),
            SAY(source_of_a_copy_cannot_be_changed_or_removed),
+           SAY(use_without_contact_is_reported_before_the_destruction_is_confirmed),
            SAY(sums_outlast_a_lost_majority_and_a_restart_exactly_once),
            SAY(event_under_another_request_id_is_applied_once_and_revokes_nothing),
            SAY(spool_refuses_an_altered_file_and_reads_one_of_an_older_release),

@@ -564,6 +564,22 @@ static void directory_is_nearly_full_at_four_fifths(void)
 	CHECK_BOTH("directory_nearly_full");
 }
 
+static void destroyed_keys_that_outlast_a_partition_are_reported(void)
+{
+	Craton__GraceStatus grace = CRATON__GRACE_STATUS__INIT;
+	char *names[] = { TEXT("c") };
+	cluster_reset(3);
+	a->status.grace = &grace;
+	grace.used_since = 1;
+	CHECK_BOTH("destroyed_key_used");
+
+	grace.used_since = 0;
+	grace.awaiting_members = 2;
+	grace.unconfirmed = names;
+	grace.n_unconfirmed = 1;
+	CHECK_BOTH("destroyed_key_held");
+}
+
 static void remains_of_a_former_domain_are_warnings(void)
 {
 	Craton__MemberToken token = CRATON__MEMBER_TOKEN__INIT, *tokens[] = { &token };
@@ -610,7 +626,7 @@ static void restore_elsewhere_is_reported(void)
 {
 	cluster_reset(3);
 	a->status.later_era = (uint64_t)NOW_MS * 1000;
-	CHECK_BOTH("superseded");
+	CHECK_BOTH("superseded!");
 }
 
 static void waiting_acts_and_roots_wait_are_announced(void)
@@ -817,8 +833,9 @@ TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_p
       SAY(outdated_library_of_any_member_is_named_once), SAY(client_sees_redundancy_from_numbers),
       SAY(different_digests_at_one_index_fail), SAY(clone_and_draining_member_do_not_fail),
       SAY(only_disagreeing_tokens_and_disputed_calls_fail),
-      SAY(directory_is_nearly_full_at_four_fifths), SAY(remains_of_a_former_domain_are_warnings),
-      SAY(check_of_a_spare_ends_with_a_recovery),
+      SAY(directory_is_nearly_full_at_four_fifths),
+      SAY(destroyed_keys_that_outlast_a_partition_are_reported),
+      SAY(remains_of_a_former_domain_are_warnings), SAY(check_of_a_spare_ends_with_a_recovery),
       SAY(unfinished_upgrade_and_lowered_audit_are_noted),
       SAY(waiting_acts_and_roots_wait_are_announced),
       SAY(backup_is_due_after_eight_days_if_there_are_objects),

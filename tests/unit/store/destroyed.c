@@ -466,6 +466,10 @@ static void begin_new_era(void)
 	CHECK_EQUAL(directory_refound(world.directory, &refounding, &id, &(struct complaint){ "" }),
 	            ERR_OK);
 	world.index = refounding.era;
+
+	/* The member confirms all destructions in advance, so that none is held. */
+	world_setting(&world, setting_name_member(SETTING_CONFIRMED, id).text,
+	              "4000000000000000000");
 }
 
 static void restore_of_an_old_backup_gives_all_that_is_kept_a_whole_period(void)

@@ -1,7 +1,7 @@
 store_world = static_library('store-world', 'world.c', 'approvers.c', include_directories: top, dependencies: [store_dep, unoptimised])
 unit_programs += { 'store': { 'needs': [store_dep, declare_dependency(link_with: store_world), threads], 'files': [
   'access_edit', 'access_loss', 'apply', 'approval_acts', 'approval_renewal', 'approval_votes', 'audit', 'backup_mark', 'certificate_authors', 'certificates', 'damage', 'destroyed', 'era', 'find', 'find_forms', 'fingerprint', 'guesses', 'history', 'kmip', 'kmip_successor', 'labels', 'renewals',
-  'level', 'logins', 'lost_history', 'master_keys', 'members', 'order', 'page_guard', 'pins', 'quota', 'refounding', 'repair', 'replacement', 'requests', 'rows', 'settings', 'slot_choices', 'slots', 'so_pin_reset', 'transfer',
+  'level', 'logins', 'lost_history', 'master_keys', 'members', 'order', 'page_guard', 'partition', 'pins', 'quota', 'refounding', 'repair', 'replacement', 'requests', 'rows', 'settings', 'slot_choices', 'slots', 'so_pin_reset', 'transfer',
 ] } }
 foreach name : ['conversion', 'import', 'readers', 'slot_cache', 'snapshot', 'suspend']
   exe = executable('test-store-' + name, name + '.c', include_directories: top, link_with: store_world,

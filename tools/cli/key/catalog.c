@@ -56,6 +56,7 @@ static struct key_object take_entry(Craton__InventoryEntry *entry, bool is_destr
 		                     .is_destroyed = is_destroyed,
 		                     .destroyed_ms = entry->destroyed_ms,
 		                     .expires_ms = entry->expires_ms,
+		                     .is_used_since = *entry->used_by,
 		                     .is_alone = entry->is_alone,
 		                     .backup_state = entry->in_backup };
 	id_from_bytes(&object.id, entry->id.data, entry->id.len);

@@ -204,8 +204,9 @@ struct key_text key_describe_state(const struct found_key *key)
 	enum kmip_state state = key->state == KEY_DESTROYED
 	                                ? 0
 	                                : key_object_find_kmip_state(&key->parts[0].object);
-	snprintf(out.text, sizeof out.text, "%s%s", state ? "kmip:" : "",
-	         state ? kmip_state_name(state) : name_state(key->state));
+	snprintf(out.text, sizeof out.text, "%s%s%s", state ? "kmip:" : "",
+	         state ? kmip_state_name(state) : name_state(key->state),
+	         key->parts[0].object.is_used_since ? ":used" : "");
 	return out;
 }
 
@@ -456,7 +457,9 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 	json_put(object, "retired", convert_step(owner->history ? owner->history->retired : NULL));
 	if (owner->is_destroyed) {
 		json_put_signed(object, "destroyed_ms", owner->destroyed_ms);
-		json_put_signed(object, "expires_ms", owner->expires_ms);
+		json_put(object, "expires_ms",
+		         owner->expires_ms ? json_integer(owner->expires_ms) : json_null());
+		json_put_bool(object, "used_since", owner->is_used_since);
 	} else {
 		json_put(object, "in_backup",
 		         owner->backup_state ? json_boolean(is_in_backup(key)) : json_null());

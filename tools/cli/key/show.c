@@ -154,10 +154,13 @@ static void print_history(const struct found_key *key)
 	printf("\n");
 	if (owner->history && owner->history->retired)
 		print_step("turned off:", owner->history->retired);
+
+	const char *end = owner->is_used_since ? "it is purged, because a member has used it since"
+	                                       : "all members know of the destruction";
 	if (owner->is_destroyed)
 		printf("%-12s%s; `craton key undelete` brings it back until %s\n",
 		       "destroyed:", key_describe_time(owner->destroyed_ms).text,
-		       key_describe_time(owner->expires_ms).text);
+		       owner->expires_ms ? key_describe_time(owner->expires_ms).text : end);
 }
 
 static void print_part(const struct key_object *object)

@@ -2,6 +2,7 @@
 #include "tools/cli/slot/purge.h"
 #include "common/base/terminal/prompt.h"
 #include "tools/cli/slot/slots.h"
+#include "tools/cli/status.h"
 #include <inttypes.h>
 #include <unistd.h>
 
@@ -68,6 +69,23 @@ static enum err choose_slot(const struct removed_slots *slots, const char *name,
 	                        "there is no slot %s; `craton slot list` shows all", name);
 }
 
+/* A purge that is meant to make room must not take a key whose data the owner has not seen yet. */
+static enum err refuse_held_keys(struct admin *admin, struct complaint *complaint)
+{
+	Craton__Reply *reply = nullptr;
+	enum err err = cluster_facts_fetch(admin, &reply, complaint);
+	const Craton__GraceStatus *grace = err == ERR_OK ? reply->status->grace : nullptr;
+
+	if (grace && (grace->used_since || grace->n_unconfirmed))
+		err = complain(
+			complaint, ERR_REFUSED,
+			"the cluster keeps destroyed keys that a member has used since, or may "
+			"still use, so nothing was purged. Follow the finding in `craton "
+			"status`, or add --force");
+	reply_free(reply);
+	return err;
+}
+
 /* Nothing that is destroyed after the question is purged. */
 static enum err purge_listed(struct admin *admin, const struct options *options,
                              const struct removed_slots *slots, struct complaint *complaint)
@@ -85,6 +103,8 @@ static enum err purge_listed(struct admin *admin, const struct options *options,
 		         ", with those from before a removal or C_InitToken,",
 		         purge.slot);
 	json_put(json_result(), "slot", purge.slot ? json_integer(purge.slot) : json_null());
+	if (err == ERR_OK && !options->force)
+		err = refuse_held_keys(admin, complaint);
 	if (err == ERR_OK)
 		err = purge_confirm(admin, options, subject, complaint);
 	return err == ERR_OK ? purge_send(admin, &purge, complaint) : err;
