@@ -48,7 +48,7 @@ def greedy_client(world, dice):
     calls = run_greedy(cluster, "press", PRESS_SECONDS)
     cleared = run_greedy(cluster, "clear")
     # The destroyed objects would still fill the disks.
-    run([cluster.craton, "slot", "purge", "craton", "--yes", "--socket", cluster.with_tokens()[0].path("socket")])
+    run([cluster.craton, "slot", "purge", "craton", "--yes", "--force", "--socket", cluster.with_tokens()[0].path("socket")])
     world.detail = "stored=%d calls=%d" % (stored, calls)
     if cleared != stored:
         raise Trouble("the greedy client stored %d objects, and destroyed %d" % (stored, cleared))

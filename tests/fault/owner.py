@@ -135,7 +135,7 @@ class Owner:
             session.module.call("InitToken", session.module.slot, pin, len(pin), label.encode().ljust(32))
 
     def purge(self, slot):
-        run([self.cluster.craton, "slot", "purge", slot, "--yes", "--socket", self.cluster.with_tokens()[0].path("socket")])
+        run([self.cluster.craton, "slot", "purge", slot, "--yes", "--force", "--socket", self.cluster.with_tokens()[0].path("socket")])
 
     # ---- the run
 
