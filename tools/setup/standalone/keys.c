@@ -31,18 +31,33 @@ char *standalone_format_key_uri(const char *token, const json_t *key)
 
 /* ---- Offers */
 
+/* The result of offering one URI of --keys. */
 struct offer_result {
-	/* The set of keys that this run's offers match. It is a JSON object whose member names are
-	 * the results of identify_key. */
+	/* The set of keys that the URI matches. It is a JSON object whose member names are the
+	 * results of identify_key. */
 	json_t *identities;
 
-	/* For the latest URI: whether it has matched a key, and whether some HSM could not be
-	 * searched. */
+	/* Whether it has matched a key, and whether some HSM could not be searched. */
 	bool has_key, has_trouble;
 
-	/* The nodes on which the latest URI is a new offer. */
+	/* The nodes on which it is a new offer. */
 	bool is_added[STANDALONE_TOKENS_MAX];
+
+	/* True if one of its keys is in the slot, or is being attached. */
+	bool is_needed;
 };
+
+/* The results for the URIs of --keys, as far as they have been offered. */
+struct offer_results {
+	struct offer_result list[OPTION_LIST_MAX];
+	size_t count;
+};
+
+static struct path name_key(const json_t *key)
+{
+	return path_format("%s:%s", subcommand_get_text(key, "id"),
+	                   subcommand_get_text(key, "label"));
+}
 
 /* A secret key has no identity until it is attached. Its id and label stand for it until then. */
 static struct path identify_key(const json_t *key)
@@ -50,8 +65,7 @@ static struct path identify_key(const json_t *key)
 	const char *identity = subcommand_get_text(key, "identity");
 	if (*identity && !text_has_prefix(identity, strlen(identity), "unproved:"))
 		return path_format("%s", identity);
-	return path_format("%s:%s", subcommand_get_text(key, "id"),
-	                   subcommand_get_text(key, "label"));
+	return name_key(key);
 }
 
 static void note_keys(const struct standalone *server, const struct standalone_node *node,
@@ -99,37 +113,33 @@ static enum err offer_on_node(struct standalone *server, struct standalone_node 
 	return err;
 }
 
-/* Refuses a URI that matches no key. It withdraws the new offers of that URI, which would otherwise
- * cover a key that gets this label later. */
-static enum err refuse_uri(struct standalone *server, const char *uri,
-                           const struct offer_result *result)
+static void withdraw_uri(const struct standalone_node *node, const char *uri)
 {
-	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++) {
-		if (!result->is_added[i])
-			continue;
+	struct subcommand withdraw;
+	struct complaint why = { "" };
+	standalone_init_local(node, &withdraw, "cratond withdraw --yes");
+	subcommand_add(&withdraw, uri);
+	withdraw.is_quiet = true;
 
-		struct subcommand withdraw;
-		standalone_init_local(&server->nodes[i], &withdraw, "cratond withdraw --yes");
-		subcommand_add(&withdraw, uri);
-		withdraw.is_quiet = true;
+	if (subcommand_run(&withdraw, &why) != ERR_OK)
+		fprintf(stderr, "cratond: warning: node %s still offers '%s': %s\n",
+		        node->setup.name, uri, why.text);
+	subcommand_release(&withdraw);
+}
 
-		enum err err = subcommand_run(&withdraw, &server->complaint);
-		subcommand_release(&withdraw);
-		if (err != ERR_OK)
-			return err;
-	}
-
-	return complain(&server->complaint, ERR_CONFIG,
-	                "--keys '%s' matches no usable private or secret key in the HSMs. Compare "
-	                "it with the "
-	                "labels and ids that `pkcs11-tool --module FILE --login --list-objects` "
-	                "shows, and repeat this command",
-	                uri);
+/* An offer that stayed would let any administrator attach the refused key, or a key that gets its
+ * label later. */
+static void withdraw_needless_offers(struct standalone *server, const struct offer_results *results)
+{
+	for (size_t i = 0; i < results->count; i++)
+		for (size_t j = 0; j < STANDALONE_TOKENS_MAX; j++)
+			if (results->list[i].is_added[j] && !results->list[i].is_needed)
+				withdraw_uri(&server->nodes[j], server->options->keys.values[i]);
 }
 
 static enum err offer_uri(struct standalone *server, const char *uri, struct offer_result *result)
 {
-	*result = (struct offer_result){ .identities = result->identities };
+	*result = (struct offer_result){ .identities = json_object() };
 
 	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++) {
 		struct standalone_node *node = &server->nodes[i];
@@ -145,7 +155,11 @@ static enum err offer_uri(struct standalone *server, const char *uri, struct off
 		return complain(&server->complaint, ERR_TOKEN,
 		                "--keys '%s': no working HSM has such a key; see `craton status`",
 		                uri);
-	return refuse_uri(server, uri, result);
+	return complain(&server->complaint, ERR_CONFIG,
+	                "--keys '%s' matches no usable private or secret key in the HSMs. Compare "
+	                "it with the labels and ids that `pkcs11-tool --module FILE --login "
+	                "--list-objects` shows, and repeat this command",
+	                uri);
 }
 
 static bool has_offer(const struct standalone_node *node, const struct node_offer *offer)
@@ -279,9 +293,27 @@ static bool has_rival(const struct standalone *server, const json_t *keys, const
 	return false;
 }
 
+static bool is_named(const struct offer_results *results, const json_t *key)
+{
+	for (size_t i = 0; i < results->count; i++)
+		if (json_object_get(results->list[i].identities, identify_key(key).text))
+			return true;
+	return false;
+}
+
+/* A secret key that is attached has an identity in the cluster's list, but none in an offer. */
+static void keep_offers_of(struct offer_results *results, const json_t *key)
+{
+	for (size_t i = 0; i < results->count; i++) {
+		struct offer_result *result = &results->list[i];
+		result->is_needed |= json_object_get(result->identities, identify_key(key).text) ||
+		                     json_object_get(result->identities, name_key(key).text);
+	}
+}
+
 /* An HSM that lacks a key which is attached already is reported later, by trial.c. */
 static enum err attach_common_keys(struct standalone *server, const json_t *keys,
-                                   const json_t *identities)
+                                   struct offer_results *results)
 {
 	json_t *wanted = json_array();
 	size_t unattached = 0, partial = 0;
@@ -292,7 +324,9 @@ static enum err attach_common_keys(struct standalone *server, const json_t *keys
 		const struct standalone_node *lacking = find_node_without(server, key);
 
 		unattached += is_unattached(key);
-		if (!is_unattached(key) || !json_object_get(identities, identify_key(key).text))
+		if (!is_unattached(key))
+			keep_offers_of(results, key);
+		if (!is_unattached(key) || !is_named(results, key))
 			continue;
 
 		if (lacking && (count_holders(key) < HOLDERS_MIN || has_rival(server, keys, key))) {
@@ -300,6 +334,7 @@ static enum err attach_common_keys(struct standalone *server, const json_t *keys
 			partial++;
 		} else {
 			json_append(wanted, json_from_text(identity));
+			keep_offers_of(results, key);
 		}
 	}
 
@@ -316,12 +351,14 @@ static enum err attach_common_keys(struct standalone *server, const json_t *keys
 	return complain(&server->complaint, ERR_CONFIG,
 	                "a key that only one HSM has, or whose label means different keys, was not "
 	                "attached. Correct the HSMs as said above, or leave the key out of --keys, "
-	                "and repeat this command. To use the key all the same, run `craton key "
-	                "attach LABEL --slot %s`",
+	                "and repeat this command. To use the key all the same, offer it with "
+	                "`cratond -c FILE offer URI --slot %s`, and run `craton key attach LABEL "
+	                "--slot %s`",
+	                shell_word_quote(server->slot_label.text).text,
 	                shell_word_quote(server->slot_label.text).text);
 }
 
-static enum err attach_offered_keys(struct standalone *server, const json_t *identities)
+static enum err attach_offered_keys(struct standalone *server, struct offer_results *results)
 {
 	struct subcommand offered;
 	standalone_init_admin(server, &offered, "craton key offered");
@@ -330,8 +367,7 @@ static enum err attach_offered_keys(struct standalone *server, const json_t *ide
 
 	enum err err = subcommand_query(&offered, "keys", &server->complaint);
 	if (err == ERR_OK)
-		err = attach_common_keys(server, json_object_get(offered.result, "keys"),
-		                         identities);
+		err = attach_common_keys(server, json_object_get(offered.result, "keys"), results);
 
 	subcommand_release(&offered);
 	return err;
@@ -400,15 +436,18 @@ enum err standalone_offer_restored_keys(struct standalone *server)
 static enum err attach_named_keys(struct standalone *server)
 {
 	const struct option_list *uris = &server->options->keys;
-	struct offer_result result = { .identities = json_object() };
+	struct offer_results results = { .count = 0 };
 	enum err err = ERR_OK;
 
-	for (size_t i = 0; err == ERR_OK && i < uris->count; i++)
-		err = offer_uri(server, uris->values[i], &result);
+	for (; err == ERR_OK && results.count < uris->count; results.count++)
+		err = offer_uri(server, uris->values[results.count], &results.list[results.count]);
 	if (err == ERR_OK)
-		err = attach_offered_keys(server, result.identities);
+		err = attach_offered_keys(server, &results);
+	if (err != ERR_OK)
+		withdraw_needless_offers(server, &results);
 
-	json_decref(result.identities);
+	for (size_t i = 0; i < results.count; i++)
+		json_decref(results.list[i].identities);
 	return err;
 }
 
