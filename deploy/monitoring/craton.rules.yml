@@ -36,6 +36,13 @@ groups:
           description: "`craton status` names them, and what that failure would stop. Separate them, or declare them independent in cratond.conf."
 
       # A node that is cut off takes the other holders for lost, so its view counts only if no node has a majority.
+      - alert: CratonSuperseded
+        expr: max by (job) (craton_findings{code="superseded"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} was restored or recovered elsewhere, and accepts no more changes"
+          description: "Its keys still work. `craton status` tells what to do."
+
       - alert: CratonKeyWithoutHolder
         expr: >-
           (max by (job) (craton_resident_keys_without_holder and on (job, instance) craton_raft_contact == 1)
