@@ -88,6 +88,9 @@ class Server:
     def read_status(self):
         return run([f"{self.build}/craton", "status", "--conf", f"{self.folder}/craton.conf"], succeeds=None)
 
+    def list_findings(self):
+        return [finding["code"] for finding in self.administer("status", succeeds=None)["findings"]]
+
     def await_tokens(self, *working):
         """Waits until the command reports exactly these nodes' HSMs as working."""
         def list_working():

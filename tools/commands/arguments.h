@@ -26,6 +26,10 @@ struct restore_options {
 	/* True for --end-logins. Every application must then log in again. */
 	bool ends_logins;
 
+	/* True if `cratond standalone` answers for an owner who has not given --yes. A backup that
+	 * may be forged is then refused. */
+	bool is_unattended;
+
 	/* True for --yes. The command then does not ask for confirmation. */
 	bool is_yes;
 };

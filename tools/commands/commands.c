@@ -130,6 +130,7 @@ static int run_standalone(const struct options *options)
 	standalone.slot = options->slot;
 	standalone.from_so_pin_file = options->domain.from_so_pin_file;
 	standalone.is_force = options->is_force;
+	standalone.is_yes = options->restore.is_yes;
 	standalone.level = options->domain.level;
 	return standalone_run(&standalone, &options->setup);
 }
@@ -327,6 +328,7 @@ static const struct option option_rows[] = {
 	    "stop the server until the next run; it keeps all files"),
 	/* For processes that start this one: `domain enroll --from`, the node that admits a token,
 	 * init, join, standalone and `craton spare create`. */
+	ROW(restore.is_unattended, "unattended", NULL, NULL),
 	ROW(setup.has_open_socket, "open-socket", NULL, NULL),
 	ROW(setup.spare_serial, "recorded-serial", "TEXT", NULL),
 	ROW(setup.is_record_outdated, "outdated", NULL, NULL),
@@ -367,7 +369,7 @@ static const struct command command_rows[] = {
 	  "module token slot user keys new-keys backup spare restore replace stop force softhsm "
 	  "dir pin-file so-pin-file from-so-pin-file slot-pin-file level accept-level environment "
 	  "init-arguments set allow allow-usb resident-no-pin resident-check-interval port "
-	  "client-port http-port",
+	  "client-port http-port yes",
 	  "set up one server with its HSMs, or add a token, key or user",
 	  "Asks for the HSMs' user PINs and for the slot's new PIN. Without --new-keys it writes "
 	  "nothing into the HSMs.\n"
@@ -396,7 +398,7 @@ static const struct command command_rows[] = {
 	{ "recover", NULL, "config address end-logins yes",
 	  "continue with this node alone, if the majority is lost for good", NULL, false,
 	  recover_run },
-	{ "restore", "BACKUP", "config address copy end-logins yes",
+	{ "restore", "BACKUP", "config address copy end-logins yes unattended",
 	  "rebuild a cluster from a backup, after all nodes are lost",
 	  "The cluster then has only this node.", false, restore_run },
 	{ "extract", "BACKUP", "config slot pin-file dry-run accept-missing yes",
@@ -471,6 +473,8 @@ static const struct option_text option_texts[] = {
 	{ "standalone", "force", NULL,
 	  "accept a --backup folder on the file system of the keys, --replace of a working HSM, or "
 	  "--stop without a last backup" },
+	{ "standalone", "yes", NULL,
+	  "with --restore: the old server is dead for good, and the backup's origin is known" },
 	{ "standalone", "dir", "DIR",
 	  "keep the whole server in DIR, and run it as you, without services" },
 	{ "standalone", "from-so-pin-file", "FILE",

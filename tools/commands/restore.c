@@ -201,6 +201,16 @@ static void warn_of_old_domain(const struct restoration *restoration)
 	                "afterwards; see domain.md.\n");
 }
 
+static enum err refuse_old_domain(struct restoration *restoration)
+{
+	if (!restoration->is_of_earlier_domain || !restoration->options->is_unattended)
+		return ERR_OK;
+	return complain(&restoration->refound.complaint, ERR_REFUSED,
+	                "%s is of an earlier domain, and may be forged. If you are sure of its "
+	                "origin, add --yes",
+	                restoration->options->backup);
+}
+
 static enum err import_records(struct restoration *restoration, struct directory_import *import)
 {
 	const Craton__BackupRecord *record = NULL;
@@ -364,7 +374,9 @@ static enum err restore(struct restoration *restoration)
 	show_backup(restoration);
 	warn_of_unopened_keys(restoration);
 	warn_of_old_domain(restoration);
-	err = refuse_running(restoration);
+	err = refuse_old_domain(restoration);
+	if (err == ERR_OK)
+		err = refuse_running(restoration);
 	if (err == ERR_OK)
 		err = refound_confirm(&restoration->refound, "\nGo on from this backup? Type yes:",
 		                      restoration->options->is_yes);

@@ -21,6 +21,9 @@
 #define FOLLOWER_LOCK "backup-follow.lock"
 #define FOLLOWER_LOG "backup-follow.log"
 
+/* This file exists from a --stop that has saved a last backup until the next run. */
+#define LAST_BACKUP_FILE "last-backup-saved"
+
 #define FIRST_BACKUP_MS 120000
 #define STOP_MS 30000
 #define POLL_MS 50
@@ -209,12 +212,53 @@ static enum err save_backup(struct standalone *server, struct complaint *why)
 	return err;
 }
 
+/* ---- The last backup */
+
+enum err standalone_outdate_last_backup(struct standalone *server)
+{
+	struct path file = standalone_file(server, LAST_BACKUP_FILE);
+	if (!path_exists(file) || file_unlink(file.text) == ERR_OK)
+		return ERR_OK;
+	return complain(&server->complaint, ERR_IO, "%s: cannot be removed: %s", file.text,
+	                file_strerror(errno));
+}
+
+static bool has_running_node(const struct standalone *server)
+{
+	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++)
+		if (server->nodes[i].is_complete && setup_is_running(&server->nodes[i].setup))
+			return true;
+	return false;
+}
+
+static enum err ensure_backup(struct standalone *server, struct complaint *why)
+{
+	struct path file = standalone_file(server, LAST_BACKUP_FILE);
+	if (!has_running_node(server)) {
+		if (!server->record.slot || path_exists(file))
+			return ERR_OK;
+		return complain(why, ERR_CONFIG, "no node runs; start them with `%s`",
+		                standalone_format_command(server).text);
+	}
+
+	enum err err = standalone_outdate_last_backup(server);
+	if (err != ERR_OK)
+		*why = server->complaint;
+	else
+		err = save_backup(server, why);
+
+	/* Without the file, only a second --stop needs --force. */
+	if (err == ERR_OK)
+		(void)file_write(file.text, "", 0, 0644);
+	return err;
+}
+
 /* The follower pauses between backups, so its latest may lack the newest keys. The owner may be
  * about to remove the server. */
 static enum err save_last_backup(struct standalone *server)
 {
 	struct complaint why = { "" };
-	enum err err = save_backup(server, &why);
+	enum err err = ensure_backup(server, &why);
 	if (err == ERR_OK)
 		return ERR_OK;
 	if (!server->options->is_force)
@@ -229,17 +273,9 @@ static enum err save_last_backup(struct standalone *server)
 
 enum err standalone_stop_follower(struct standalone *server)
 {
-	bool is_running = false;
 	if (!*server->record.backup.text)
 		return ERR_OK;
-
-	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++)
-		is_running |= server->nodes[i].is_complete &&
-		              setup_is_running(&server->nodes[i].setup);
-
-	if (!is_running)
-		fprintf(stderr, "cratond: warning: no node runs, so no last backup was saved\n");
-	else if (save_last_backup(server) != ERR_OK)
+	if (save_last_backup(server) != ERR_OK)
 		return ERR_CONFIG;
 
 	if (!server->has_systemd)

@@ -150,6 +150,8 @@ static enum err restore_backup(struct standalone *server, struct standalone_node
 		fprintf(stderr, "Restoring %s.\n", server->restored_file.text);
 		standalone_init_local(node, &restore, "cratond restore --yes");
 		subcommand_add(&restore, server->restored_file.text);
+		if (!server->options->is_yes)
+			subcommand_add(&restore, "--unattended");
 		err = subcommand_run(&restore, &server->complaint);
 		subcommand_release(&restore);
 

@@ -11,8 +11,6 @@
 #include <unistd.h>
 
 #define DEFAULT_LABEL "craton"
-#define QUOTA_OBJECTS "10000"
-#define QUOTA_BYTES "64MiB"
 
 #define CLIENT_SIZE_MAX (1 << 20)
 #define CLIENT_FIRST_LINE "# Written by cratond standalone. You may edit it; see craton.conf(5)."
@@ -100,6 +98,16 @@ enum err standalone_check_cluster(struct standalone *server)
 
 /* ---- Creating the slot */
 
+/* The trial at the end tries this PIN, so that a script does not take it for the slot's. */
+static enum err read_claimed_pin(struct standalone *server)
+{
+	const struct pin_input input = { .file = server->options->slot_pin_file,
+		                         .form = PIN_FORM_NEW };
+	if (!input.file)
+		return ERR_OK;
+	return pin_input_read(&input, &server->claimed_pin, &server->complaint);
+}
+
 enum err standalone_ask_slot_pin(struct standalone *server)
 {
 	struct path question = path_format("Choose the user PIN of slot %s", get_label(server));
@@ -108,7 +116,7 @@ enum err standalone_ask_slot_pin(struct standalone *server)
 		                   .form = PIN_FORM_NEW,
 		                   .size_min = PIN_SIZE_MIN };
 	if (server->record.slot || server->record.is_restored)
-		return ERR_OK;
+		return read_claimed_pin(server);
 
 	if (setup_has_terminal())
 		input.question = question.text;
@@ -145,7 +153,6 @@ static enum err create_slot(struct standalone *server)
 	fprintf(stderr, "Creating the slot %s.\n", get_label(server));
 	standalone_init_admin(server, &create, "craton slot create");
 	subcommand_add_option(&create, "--label", get_label(server));
-	subcommand_add_option(&create, "--allow", "none");
 	subcommand_add_secret(&create, "--pin-file", server->slot_pin);
 	subcommand_add_secret(&create, "--so-pin-file", so_pin);
 
@@ -155,20 +162,16 @@ static enum err create_slot(struct standalone *server)
 	return err;
 }
 
-/* This is a step of its own, because a kill may come after the slot's creation. */
-static enum err set_limits(struct standalone *server, const json_t *slot)
+/* A server without new keys has no backups. This is a step of its own, because a kill may come
+ * after the slot's creation. */
+static enum err refuse_software_keys(struct standalone *server, const json_t *slot)
 {
 	struct subcommand set;
 	json_int_t id = json_integer_value(json_object_get(slot, "slot"));
 
 	standalone_init_admin(server, &set, "craton slot set");
 	subcommand_add(&set, path_format("%lld", (long long)id).text);
-	subcommand_add_option(&set, "--require-login", "yes");
-	subcommand_add_option(&set, "--max-objects", QUOTA_OBJECTS);
-	subcommand_add_option(&set, "--max-bytes", QUOTA_BYTES);
-	subcommand_add_option(&set, "--copying-mechanisms", "refuse");
-	subcommand_add_option(&set, "--software-keys",
-	                      server->record.has_new_keys ? "allow" : "refuse");
+	subcommand_add_option(&set, "--software-keys", "refuse");
 
 	enum err err = subcommand_run(&set, &server->complaint);
 	subcommand_release(&set);
@@ -210,8 +213,8 @@ enum err standalone_set_up_slot(struct standalone *server)
 	}
 	if (err == ERR_OK && !slot)
 		return refuse_missing_slot(server);
-	if (err == ERR_OK && server->slot_pin)
-		err = set_limits(server, slot);
+	if (err == ERR_OK && server->slot_pin && !server->record.has_new_keys)
+		err = refuse_software_keys(server, slot);
 	if (err == ERR_OK && !server->record.slot)
 		err = set_layout(server);
 

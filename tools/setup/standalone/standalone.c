@@ -104,24 +104,33 @@ static enum err serve_before_votes(struct standalone *server)
 	return ERR_OK;
 }
 
+static enum err add_members(struct standalone *server)
+{
+	enum err err = standalone_add_members(server);
+	server->node_started_ms = clock_ms();
+	return err;
+}
+
 static enum err set_up_server(struct standalone *server)
 {
 	static standalone_step *const steps[] = {
 		standalone_await_leftovers,
 		standalone_check_request,
+		standalone_outdate_last_backup,
 		standalone_start_nodes,
 		standalone_assign_tokens,
 		standalone_check_backup,
 		standalone_check_cluster,
 		standalone_check_replacement,
 		standalone_probe_tokens,
+		standalone_check_predecessor,
 		standalone_ask_slot_pin,
 
 		standalone_save,
 		standalone_replace_token,
 		standalone_add_founder,
 		serve_before_votes,
-		standalone_add_members,
+		add_members,
 		open_slot,
 
 		/* No user gets the slot before its backups work. */
@@ -129,6 +138,7 @@ static enum err set_up_server(struct standalone *server)
 		standalone_admit_users,
 		start_renewal,
 		standalone_attach_keys,
+		standalone_await_predecessor,
 		standalone_try_and_report,
 	};
 	enum err err = ERR_OK;

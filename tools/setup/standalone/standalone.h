@@ -16,7 +16,7 @@ struct standalone_options {
 	struct option_list users, keys;
 
 	const char *slot, *slot_pin_file, *backup, *spare, *replace, *from_so_pin_file;
-	bool has_new_keys, is_restore, is_force, is_stop;
+	bool has_new_keys, is_restore, is_force, is_stop, is_yes;
 
 	/* The value of --level, or the default. */
 	enum domain_level level;

@@ -329,6 +329,7 @@ void standalone_release(struct standalone *server)
 	}
 
 	secret_destroy(server->slot_pin);
+	secret_destroy(server->claimed_pin);
 	if (server->lock >= 0)
 		close(server->lock);
 }

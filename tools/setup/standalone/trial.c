@@ -243,6 +243,21 @@ static void try_node(struct trial *trial, const struct standalone_node *node)
 		                      setup->name, problem.text);
 }
 
+/* ---- A restore elsewhere */
+
+static void try_changes(struct trial *trial)
+{
+	if (!json_object_get(trial->status.result, "later_era"))
+		return;
+
+	printf("Changes:  FAIL: this server was restored elsewhere\n");
+	trial->err = complain(&trial->complaint, ERR_CLOSED,
+	                      "this server was restored elsewhere with one of its HSMs, so it "
+	                      "stores no more keys. Stop it with `%s --stop`, or see \"Restored "
+	                      "beside a living cluster\" in recovery.md",
+	                      standalone_format_command(trial->server).text);
+}
+
 /* ---- Backups */
 
 static void try_backups(struct trial *trial)
@@ -333,6 +348,34 @@ static enum err try_users(struct trial *trial)
 			                     .pw_gid = found->pw_gid };
 		err = try_user(trial, &user);
 	}
+	return err;
+}
+
+/* The login is this user's, because a wrong PIN must not lock an application's user out. */
+static enum err try_claimed_pin(struct trial *trial)
+{
+	struct standalone *server = trial->server;
+	struct subcommand doctor;
+	if (!server->claimed_pin || trial->err != ERR_OK)
+		return ERR_OK;
+
+	subcommand_init(&doctor, "craton doctor --json --login");
+	subcommand_add_option(&doctor, "--conf",
+	                      standalone_file(server, STANDALONE_CLIENT_FILE).text);
+	subcommand_add_secret(&doctor, "--pin-file", server->claimed_pin);
+	enum err err = subcommand_query(&doctor, "findings", &server->complaint);
+
+	const json_t *pin = subcommand_find_item(json_object_get(doctor.result, "findings"),
+	                                         "check", "pin");
+	if (strcmp(subcommand_get_text(pin, "level"), "error") == 0)
+		trial->err =
+			complain(&trial->complaint, ERR_CONFIG,
+		                 "the slot keeps its PIN, and that of --slot-pin-file does not "
+		                 "log in: %s. Leave the option out, or change the PIN with "
+		                 "`craton slot pin %lld`",
+		                 subcommand_get_text(pin, "text"), (long long)server->record.slot);
+
+	subcommand_release(&doctor);
 	return err;
 }
 
@@ -488,8 +531,11 @@ static enum err run_trial(struct trial *trial)
 		printf("Spare:    %s, whose last check `craton checkup` shows\n",
 		       uri_redact(server->record.spare.text).text);
 
+	try_changes(trial);
 	try_backups(trial);
 	err = try_users(trial);
+	if (err == ERR_OK)
+		err = try_claimed_pin(trial);
 	if (err != ERR_OK)
 		return err;
 
