@@ -656,7 +656,7 @@ const struct command_section command_sections[] = {
 const struct command_choice command_choices[] = {
 	{ "-c", "FILE" },
 	{ "--config", "FILE" },
-	{ "--accept-level", "user|adopted" },
+	{ "--accept-level", "user|revealing|adopted" },
 	{ "--allow", "everyone|none" },
 	{ "authority add", "FILE" },
 	{ "authority remove", "FILE" },
