@@ -239,7 +239,8 @@ static void missing_protections_are_errors_until_they_are_chosen(void)
 {
 	prepare_cluster(NODES);
 	slots.copying = CRATON__COPYING_OFFER__COPYING_OFFERED;
-	grace.period_ms = slot.n_allowed = slot.objects_max = slot.requires_login = 0;
+	grace.period_ms = slot.n_allowed = slot.objects_max = 0;
+	slot.requires_login = false;
 	CHECK_LINES("grace! slots! limits~ limits! derivation!");
 
 	slot.choices = CRATON__SLOT_CHOICE__CHOSEN_ACCESS | CRATON__SLOT_CHOICE__CHOSEN_QUOTA;

@@ -40,7 +40,7 @@ unit_programs += { 'node-whole': { 'needs': node_house_dep, 'files': [
   'single', 'tls_renewal',
 ] } }
 unit_programs += { 'node-requests': { 'needs': node_helpers['asks'], 'files': [
-  'admin_input', 'audit', 'contact', 'dispatch', 'domain_backup', 'members', 'objects', 'outcomes', 'policy', 'proofs', 'settings', 'slots', 'spare', 'verify',
+  'admin_input', 'audit', 'contact', 'dispatch', 'domain_backup', 'members', 'objects', 'outcomes', 'policy', 'proofs', 'settings', 'slot_defaults', 'slots', 'spare', 'verify',
   'waits',
 ] } }
 unit_programs += { 'node-key-requests': { 'needs': [node_helpers['asks'], node_helpers['key_asks']], 'files': [
