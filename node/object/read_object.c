@@ -49,6 +49,47 @@ static bool is_refusal_reported(const struct context *context, const struct attr
 	       kmip_head_of_object(object, NULL);
 }
 
+/* The states of an object in the latest backup, and in the one before it. */
+struct backup_states {
+	Craton__InBackup latest, second;
+};
+
+/* Reads whether `object` is in the backups, as its entry in the inventory says. */
+static CK_RV read_backup_states(struct context *context, const Craton__Object *object,
+                                struct backup_states *out)
+{
+	struct attribute_list view = object_list(object);
+	/* The cast is safe, because the inventory only reads the attribute. */
+	Craton__Attribute *unique_id =
+		(Craton__Attribute *)(uintptr_t)attribute_list_get(&view, CKA_UNIQUE_ID);
+	Craton__InventoryRequest request = { .slot = object->slot,
+		                             .match = &unique_id,
+		                             .n_match = 1 };
+
+	Craton__InventoryPage *page = NULL;
+	enum err err = unique_id ? directory_inventory(context->node->directory, &request, &page)
+	                         : ERR_OK;
+	*out = (struct backup_states){};
+	if (page && page->n_entries == 1) {
+		out->latest = page->entries[0]->in_backup;
+		out->second = page->entries[0]->in_second_backup;
+	}
+
+	craton__inventory_page__free_unpacked(page, NULL);
+	return context_fail_err(context, err, "reading an object");
+}
+
+static CK_RV read_second_backup(struct context *context, const Craton__Object *object,
+                                struct buf *out)
+{
+	struct backup_states states;
+	CK_RV rv = read_backup_states(context, object, &states);
+
+	uint8_t state = (uint8_t)states.second;
+	buf_add(out, &state, sizeof state);
+	return rv;
+}
+
 static CK_RV read_attribute(struct context *context, const Craton__Object *object,
                             CK_ATTRIBUTE_TYPE type, struct buf *out)
 {
@@ -57,6 +98,8 @@ static CK_RV read_attribute(struct context *context, const Craton__Object *objec
 		return secret_read_digest(context, object, out);
 	if (type == CKA_CRATON_SCHEDULE && key_is_master(&view))
 		return period_read_schedule(context, object, out);
+	if (type == CKA_CRATON_SECOND_BACKUP && key_is_master(&view))
+		return read_second_backup(context, object, out);
 
 	const Craton__Attribute *found = NULL;
 	CK_RV rv = rights_read(context->client->rights, &view, type, &found);
@@ -156,28 +199,6 @@ static CK_RV answer_values(struct context *context, const Craton__Object *object
 	return CKR_OK;
 }
 
-/* Tells the client whether `object` is in a backup, as its entry in the inventory says. */
-static CK_RV answer_in_backup(struct context *context, const Craton__Object *object,
-                              Craton__GetAttributesReply *body)
-{
-	struct attribute_list view = object_list(object);
-	/* The cast is safe, because the inventory only reads the attribute. */
-	Craton__Attribute *unique_id =
-		(Craton__Attribute *)(uintptr_t)attribute_list_get(&view, CKA_UNIQUE_ID);
-	Craton__InventoryRequest request = { .slot = object->slot,
-		                             .match = &unique_id,
-		                             .n_match = 1 };
-
-	Craton__InventoryPage *page = NULL;
-	enum err err = unique_id ? directory_inventory(context->node->directory, &request, &page)
-	                         : ERR_OK;
-	if (page && page->n_entries == 1)
-		body->in_backup = page->entries[0]->in_backup;
-
-	craton__inventory_page__free_unpacked(page, NULL);
-	return context_fail_err(context, err, "reading an object");
-}
-
 CK_RV answer_get_attributes(struct context *context)
 {
 	const Craton__GetAttributes *asked = context->request->get_attributes;
@@ -192,8 +213,11 @@ CK_RV answer_get_attributes(struct context *context)
 
 	Craton__GetAttributesReply *body = REPLY_BODY(context->reply, ATTRIBUTES, attributes);
 	rv = body ? answer_values(context, found.object, body) : CKR_HOST_MEMORY;
-	if (rv == CKR_OK && asked->wants_in_backup && !found.is_carried)
-		rv = answer_in_backup(context, found.object, body);
+	if (rv == CKR_OK && asked->wants_in_backup && !found.is_carried) {
+		struct backup_states states;
+		rv = read_backup_states(context, found.object, &states);
+		body->in_backup = states.latest;
+	}
 
 	object_destroy(found.object);
 	return rv;

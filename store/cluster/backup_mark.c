@@ -1,5 +1,6 @@
 #include "store/cluster/backup_mark.h"
 #include "common/base/array.h"
+#include "common/wire/levels.h"
 #include "store/cluster/cluster_setting.h"
 #include "store/parts.h"
 #include <limits.h>
@@ -90,12 +91,59 @@ static enum err advance_unsaved_time(struct directory *directory, struct backup_
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
+static enum err visit_failure(void *loss, const char *name, const struct bytes *value)
+{
+	return backup_loss_add_setting(loss, name, value);
+}
+
+/* Sets mark->kept_index from the records of the backup jobs. */
+static enum err read_kept_index(struct database *database, struct backup_mark *mark)
+{
+	struct backup_loss loss = { 0, 0 };
+	enum err err = settings_visit(database, SETTING_BACKUP_FAILURE, visit_failure, &loss);
+
+	uint64_t kept_index = backup_loss_get_kept_index(&loss, mark->backup_index);
+	mark->kept_index = err == ERR_OK && kept_index >= mark->first_index ? kept_index : 0;
+	return err;
+}
+
+/* Sets mark->second_index, once mark->kept_index is set. The stored index may be from before a
+ * restore. */
+static enum err read_second_index(struct database *database, struct backup_mark *mark)
+{
+	uint64_t index;
+	enum err err = setting_read_numbers(database, SETTING_SECOND_BACKUP, &index, 1);
+
+	bool is_valid = index >= mark->first_index && index < mark->backup_index &&
+	                mark->kept_index == mark->backup_index;
+	mark->second_index = is_valid ? index : 0;
+	return err;
+}
+
+/* Records the latest backup that is believed to exist as the second one, before a new backup takes
+ * its place in `mark`. */
+static enum err write_second_index(struct directory *directory, struct backup_mark *mark)
+{
+	if (directory->level < SECOND_BACKUP_LEVEL)
+		return ERR_OK;
+
+	enum err err = read_kept_index(&directory->writer, mark);
+	if (err != ERR_OK)
+		return err;
+
+	return table_setting_write_numbers(directory, SETTING_SECOND_BACKUP, &mark->kept_index, 1);
+}
+
 static enum err note_backup(struct directory *directory, uint64_t index)
 {
 	struct backup_mark mark;
 	enum err err = read_mark(&directory->writer, &mark);
 	if (err != ERR_OK || index <= mark.backup_index || index < mark.first_index ||
 	    index >= directory->index)
+		return err;
+
+	err = write_second_index(directory, &mark);
+	if (err != ERR_OK)
 		return err;
 
 	mark.backup_index = index;
@@ -214,25 +262,17 @@ uint64_t backup_loss_get_kept_index(const struct backup_loss *loss, uint64_t bac
 	return loss->lost_index == backup_index ? loss->kept_index : backup_index;
 }
 
-static enum err visit_failure(void *loss, const char *name, const struct bytes *value)
-{
-	return backup_loss_add_setting(loss, name, value);
-}
-
 enum err directory_backup_mark(struct directory *directory, struct backup_mark *out)
 {
 	struct database *reader = NULL;
-	struct backup_loss loss = { 0, 0 };
 
 	enum err err = readers_borrow(directory->readers, &reader);
 	if (err == ERR_OK)
 		err = read_mark(reader, out);
 	if (err == ERR_OK)
-		err = settings_visit(reader, SETTING_BACKUP_FAILURE, visit_failure, &loss);
-	if (err == ERR_OK) {
-		uint64_t kept_index = backup_loss_get_kept_index(&loss, out->backup_index);
-		out->kept_index = kept_index >= out->first_index ? kept_index : 0;
-	}
+		err = read_kept_index(reader, out);
+	if (err == ERR_OK)
+		err = read_second_index(reader, out);
 
 	readers_return(directory->readers, reader);
 	return err;

@@ -37,6 +37,11 @@ struct backup_mark {
 	 * if a backup job may have lost that one (node/admin/backup_failures.h). It is not stored,
 	 * but follows from the jobs' records. */
 	uint64_t kept_index;
+
+	/* The log index of the backup before the latest one, which remains if the latest is lost
+	 * unnoticed. It is recorded from SECOND_BACKUP_LEVEL on. 0 if there is none, and while the
+	 * latest backup may be lost. */
+	uint64_t second_index;
 };
 
 /* Reads the backup mark into `out`. The mark tells how far the latest backup goes in the log, and

@@ -34,6 +34,7 @@ struct inventory_query {
 	struct database *reader;
 	uint64_t backup_index; /* the log index of the latest backup, or 0 */
 	uint64_t kept_index;   /* the same, or lower if that backup may be lost */
+	uint64_t second_index; /* the log index of the backup before it, or 0 */
 	bool has_no_backup;
 	struct schedule_memo memo;
 	size_t count_max, size, work;
@@ -172,6 +173,14 @@ static enum err mark_if_alone(const struct inventory_query *inventory,
 	return err;
 }
 
+/* Tells whether the backup with the log index `index`, which has the object, has it as it is. */
+static Craton__InBackup compare_with_index(const struct slot_record *slot, uint64_t version,
+                                           uint64_t index)
+{
+	return version > index || slot->undeleted_index > index ? CRATON__IN_BACKUP__IN_BACKUP_OLDER
+	                                                        : CRATON__IN_BACKUP__IN_BACKUP_HAS;
+}
+
 /* Tells whether the latest backup has the object, an older version of it, or none. `added_index`
  * and `version` are the log indexes of the object's creation and of its last change. An
  * `added_index` of 0 means that the object is older than every recorded backup. An undelete counts
@@ -188,8 +197,20 @@ static Craton__InBackup compare_with_backup(const struct inventory_query *invent
 	uint64_t index = inventory->kept_index;
 	if (!index || added_index > index)
 		return CRATON__IN_BACKUP__IN_BACKUP_UNKNOWN;
-	return version > index || slot->undeleted_index > index ? CRATON__IN_BACKUP__IN_BACKUP_OLDER
-	                                                        : CRATON__IN_BACKUP__IN_BACKUP_HAS;
+	return compare_with_index(slot, version, index);
+}
+
+/* Works like compare_with_backup, for the backup before the latest one. */
+static Craton__InBackup compare_with_second_backup(const struct inventory_query *inventory,
+                                                   const struct slot_record *slot,
+                                                   uint64_t added_index, uint64_t version)
+{
+	uint64_t index = inventory->second_index;
+	if (!index)
+		return CRATON__IN_BACKUP__IN_BACKUP_UNKNOWN;
+	if (added_index > index)
+		return CRATON__IN_BACKUP__IN_BACKUP_LACKS;
+	return compare_with_index(slot, version, index);
 }
 
 static enum err add_schedule(struct inventory_query *inventory, const Craton__Object *object,
@@ -232,6 +253,8 @@ static enum err add_object(struct inventory_query *inventory, const struct slot_
 	entry->place = place;
 	entry->in_backup = compare_with_backup(inventory, slot, entry->history->added_index,
 	                                       version);
+	entry->in_second_backup = compare_with_second_backup(inventory, slot,
+	                                                     entry->history->added_index, version);
 	return mark_if_alone(inventory, entry);
 }
 
@@ -320,6 +343,7 @@ static enum err list_objects(struct inventory_query *inventory, struct directory
 	enum err err = directory_backup_mark(directory, &mark);
 	inventory->backup_index = mark.backup_index;
 	inventory->kept_index = mark.kept_index;
+	inventory->second_index = mark.second_index;
 	inventory->has_no_backup = directory_level(directory) >= BACKUP_LEVEL &&
 	                           directory_find_setting(directory, SETTING_BACKUP) ==
 	                                   ERR_NOT_FOUND;

@@ -36,6 +36,10 @@
 /* The cluster's latest backup contains the object in its current state. */
 #define CK_CRATON_BACKUP_HAS 3UL
 
+/* A computed attribute of a master key's version: one byte with a CK_CRATON_BACKUP_* value for the
+ * backup before the latest one. With CK_CRATON_BACKUP_HAS, both backups have the version. */
+#define CKA_CRATON_SECOND_BACKUP (CKA_VENDOR_DEFINED | 0x03720033UL)
+
 /* A computed attribute of a KMIP object: the SHA-256 of its CKA_VALUE, or of an RSA private key in
  * the DER of PKCS #1. It is empty for other private keys, and if the client may not read the
  * value. */

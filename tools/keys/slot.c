@@ -57,6 +57,17 @@ CK_RV key_slot_get_backup_state(const struct key_slot *slot, CK_OBJECT_HANDLE ob
 	return slot->craton ? slot->craton->get_backup_state(slot->session, object, state) : CKR_OK;
 }
 
+CK_RV key_slot_get_second_backup_state(const struct key_slot *slot, CK_OBJECT_HANDLE version,
+                                       CK_ULONG *state)
+{
+	CK_BYTE value = CK_CRATON_BACKUP_UNKNOWN;
+	CK_ATTRIBUTE attribute = KEY_ATTRIBUTE(CKA_CRATON_SECOND_BACKUP, value);
+	CK_RV rv = slot->craton ? key_slot_read(slot, version, &attribute, 1) : CKR_OK;
+
+	*state = value;
+	return rv;
+}
+
 static CK_RV fetch_handles(const struct key_slot *slot, struct key_handles *out)
 {
 	for (size_t capacity = 0;;) {

@@ -56,6 +56,11 @@ CK_RV key_slot_synchronize(const struct key_slot *slot, bool waits);
 CK_RV key_slot_get_backup_state(const struct key_slot *slot, CK_OBJECT_HANDLE object,
                                 CK_ULONG *state);
 
+/* Works like key_slot_get_backup_state for the backup before the latest one, and only for a version
+ * of a master key. */
+CK_RV key_slot_get_second_backup_state(const struct key_slot *slot, CK_OBJECT_HANDLE version,
+                                       CK_ULONG *state);
+
 struct key_handles {
 	/* The handles that were found. The caller frees the array. It is NULL after an error. */
 	CK_OBJECT_HANDLE *list;

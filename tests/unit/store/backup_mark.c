@@ -77,7 +77,7 @@ static struct backup_mark read_mark(void)
 	return mark;
 }
 
-static Craton__InBackup find_state(unsigned number)
+static Craton__InBackup find_state_in(unsigned number, bool is_second)
 {
 	Craton__InventoryRequest request = CRATON__INVENTORY_REQUEST__INIT;
 	Craton__InventoryPage *page;
@@ -87,9 +87,20 @@ static Craton__InBackup find_state(unsigned number)
 	while (at < page->n_entries && memcmp(page->entries[at]->id.data, id.bytes, ID_SIZE) != 0)
 		at++;
 	CU_ASSERT_FATAL(at < page->n_entries);
-	Craton__InBackup state = page->entries[at]->in_backup;
+	Craton__InBackup state = is_second ? page->entries[at]->in_second_backup
+	                                   : page->entries[at]->in_backup;
 	craton__inventory_page__free_unpacked(page, NULL);
 	return state;
+}
+
+static Craton__InBackup find_state(unsigned number)
+{
+	return find_state_in(number, false);
+}
+
+static Craton__InBackup find_second_state(unsigned number)
+{
+	return find_state_in(number, true);
 }
 
 static uint64_t refound_cluster(bool is_restore)
@@ -375,7 +386,52 @@ static void lost_backup_vouches_for_no_object_until_there_is_a_later_one(void)
 	world_end(&world);
 }
 
-TESTS("store backup mark", SAY(object_is_compared_by_its_creation_and_last_change),
+static void second_backup_is_recorded_only_behind_the_gate(void)
+{
+	begin_at_level("6");
+	create_key(1);
+	record_backup(world.index);
+	record_backup(world.index);
+	CHECK_EQUAL(directory_find_setting(world.directory, SETTING_SECOND_BACKUP), ERR_NOT_FOUND);
+	CHECK_EQUAL(find_second_state(1), UNKNOWN);
+
+	CHECK_EQUAL(world_setting(&world, SETTING_LEVEL, "7"), OUTCOME_DONE);
+	create_key(2);
+	record_backup(world.index);
+	CHECK_EQUAL(find_second_state(1), HAS);
+	CHECK_EQUAL(find_second_state(2), LACKS);
+
+	change_key(1);
+	CHECK_EQUAL(find_second_state(1), OLDER);
+	world_end(&world);
+}
+
+static void repeated_lost_or_restored_backup_does_not_count_twice(void)
+{
+	begin_at_level("7");
+	create_key(1);
+	record_backup(world.index);
+	record_backup(read_mark().backup_index);
+	CHECK_EQUAL(find_second_state(1), UNKNOWN);
+
+	record_loss("1", read_mark().backup_index, 0);
+	record_backup(world.index);
+	CHECK_EQUAL(find_second_state(1), UNKNOWN);
+
+	uint64_t kept_index = read_mark().backup_index;
+	record_backup(world.index);
+	CHECK_EQUAL(find_second_state(1), HAS);
+	record_loss("1", read_mark().backup_index, kept_index);
+	CHECK_EQUAL(find_second_state(1), UNKNOWN);
+
+	refound_cluster(true);
+	CHECK_EQUAL(find_second_state(1), UNKNOWN);
+	world_end(&world);
+}
+
+TESTS("store backup mark", SAY(second_backup_is_recorded_only_behind_the_gate),
+      SAY(repeated_lost_or_restored_backup_does_not_count_twice),
+      SAY(object_is_compared_by_its_creation_and_last_change),
       SAY(index_stays_within_the_gate_and_the_log_and_never_goes_back),
       SAY(undelete_counts_as_a_change_of_what_the_backup_has),
       SAY(only_objects_slots_and_pins_count_as_changes),
