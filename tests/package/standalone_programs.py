@@ -1,5 +1,6 @@
 """nginx and MariaDB as services on the server of docs/standalone.md."""
 import contextlib
+import json
 import socket
 import ssl
 import subprocess
@@ -158,8 +159,11 @@ class MariaDb:
         self.check_service()
 
     def rotate(self):
-        """The table gets a new key only after a backup of the new master key, which no command here asks for."""
+        """The table gets a new key only after two backups of the new master key. No command here asks for the first."""
         old = self.read_key_version()
         self.machine.run(f"CRATON_PIN={SLOT_PIN} craton key rotate mariadb --yes")
+        show = f"CRATON_PIN={SLOT_PIN} craton key show mariadb --json 2>/dev/null"
+        until("a backup has the new master key", lambda: json.loads(self.machine.run(show))["in_backup"])
+        self.machine.run("craton backup save --force /root/second.backup")
         until("the table has a new key", self.read_key_version, lambda version: version > old)
         self.check_service()

@@ -218,10 +218,11 @@ CK_RV master_wrap(const struct key_slot *slot, const struct key_version *key, co
  * backup opens. */
 enum earlier_action master_plan_earlier(const struct earlier_facts *facts)
 {
-	if (facts->newest == CK_CRATON_BACKUP_HAS)
-		return facts->exists ? EARLIER_REMOVE : EARLIER_KEEP;
-	if (!facts->is_replaced ||
-	    (facts->exists && (facts->opens || facts->present == CK_CRATON_BACKUP_LACKS)))
+	if (!facts->is_replaced) {
+		bool is_saved_twice = facts->newest_in_second == CK_CRATON_BACKUP_HAS;
+		return facts->is_destroyed && is_saved_twice ? EARLIER_REMOVE : EARLIER_KEEP;
+	}
+	if (facts->exists && (facts->opens || facts->present == CK_CRATON_BACKUP_LACKS))
 		return EARLIER_KEEP;
 	return EARLIER_SAVE;
 }

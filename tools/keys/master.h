@@ -84,8 +84,9 @@ CK_RV master_confirm(const struct key_slot *slot, const struct wrapped_file *fil
                      const struct master_unwrapped *first, uint8_t *plain, uint8_t *scratch);
 
 /* Says what to do with FILE.earlier when a wrapped file is rewrapped. FILE.earlier holds the same
- * secret under an older key version, which the cluster's latest backup contains. It is kept until a
- * backup contains the file's own version, so that the secret survives a restore. */
+ * secret under an older key version, so that the secret survives the restore of a backup that lacks
+ * the file's own version. Any backup may be lost unnoticed. So FILE.earlier is kept until its
+ * version is destroyed, and two backups contain the file's own. */
 enum earlier_action {
 	/* Leave FILE.earlier (the secret's copy under an older key version) as it is, and do not
 	 * create it if it is absent. */
@@ -103,9 +104,11 @@ enum earlier_action {
 /* The facts from which master_plan_earlier decides what to do with FILE.earlier, the copy of a
  * wrapped secret under an older version of the master key. */
 struct earlier_facts {
-	/* The backup states (CK_CRATON_BACKUP_*) of two key versions. `newest` is that of the
-	 * newest version, and `present` is that of the version that wraps the file at present. */
-	CK_ULONG newest, present;
+	/* The state (CK_CRATON_BACKUP_*) of the newest version in the backup before the latest. */
+	CK_ULONG newest_in_second;
+
+	/* The state, in the latest backup, of the version that wraps the file at present. */
+	CK_ULONG present;
 
 	/* True if the file is about to be rewrapped under the newest key version. */
 	bool is_replaced;
@@ -114,9 +117,11 @@ struct earlier_facts {
 	 * `opens` is true if it can be unwrapped at present, and holds the same secret as the
 	 * file. */
 	bool exists, opens;
+
+	/* True if FILE.earlier exists, and the slot no longer has its key version. */
+	bool is_destroyed;
 };
 
 /* Decides whether to keep, write or remove FILE.earlier. That file holds a wrapped secret under an
- * older version of the master key, until a backup of the cluster contains the newest version. The
- * function is pure, so the caller performs the action. */
+ * older version of the master key. The function is pure, so the caller performs the action. */
 enum earlier_action master_plan_earlier(const struct earlier_facts *facts);

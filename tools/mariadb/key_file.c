@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #define LOST_SUFFIX ".lost-"
-#define WAIT_SUFFIX ".wait-for-backup"
 /* a larger jump of the master version's number must not fill the file */
 #define MISSED_ROTATIONS_MAX 64
 
@@ -236,7 +235,7 @@ static bool plan_earlier(struct plugin_key_file *file, const struct newest_maste
 	 * keys that the file has. */
 	bool is_superseded = !error && key_id_equal(&id, &file->stored.id);
 	struct earlier_facts facts = {
-		.newest = newest->backup_state,
+		.newest_in_second = newest->second_backup_state,
 		.present = newest->backup_state,
 		.is_replaced = !key_id_equal(&newest->version.id, &file->stored.id),
 		.exists = error != ENOENT && !is_superseded,
@@ -246,10 +245,10 @@ static bool plan_earlier(struct plugin_key_file *file, const struct newest_maste
 	     !master_key_get_backup_state(&file->stored.id, &facts.present, failure)) ||
 	    (!error && !master_key_get_backup_state(&id, &state, failure)))
 		return false;
-	/* An envelope from before the latest data keys is kept only for want of a better one. */
+	/* An envelope from before the latest data keys serves only if those follow from it. */
 	facts.opens = state != MASTER_KEY_ABSENT &&
-	              (has_all_keys ||
-	               (state == CK_CRATON_BACKUP_UNKNOWN && data_keys_are_derived(file->keys)));
+	              (has_all_keys || data_keys_are_derived(file->keys));
+	facts.is_destroyed = !error && state == MASTER_KEY_ABSENT;
 	/* a backup may still have it, but is more likely to have the earlier one */
 	if (facts.present == MASTER_KEY_ABSENT)
 		facts.present = facts.exists ? CK_CRATON_BACKUP_LACKS : CK_CRATON_BACKUP_HAS;
@@ -285,17 +284,17 @@ static bool may_wait(const struct plugin_key_file *file)
 {
 	if (file->wait_for_backup != CHOICE_AUTO)
 		return file->wait_for_backup == CHOICE_ON;
-	return !derives_keys(file) && master_key_reports_backups() &&
-	       has_sibling(file, WAIT_SUFFIX);
+	return !derives_keys(file);
 }
 
-/* Waiting protects nothing if no backup opens the present data keys either, as in a cluster that
+/* New data keys wait for two backups of their master version, since one may be lost unnoticed.
+ * Waiting protects nothing if no backup opens the present data keys either, as in a cluster that
  * has never been backed up. */
 static bool plan_wait(const struct plugin_key_file *file, const struct newest_master *newest,
                       bool *waits, struct failure *failure)
 {
 	CK_ULONG state = CK_CRATON_BACKUP_LACKS;
-	if (newest->backup_state != CK_CRATON_BACKUP_HAS && may_wait(file) &&
+	if (newest->second_backup_state != CK_CRATON_BACKUP_HAS && may_wait(file) &&
 	    !master_key_get_backup_state(&file->keys->master, &state, failure))
 		return false;
 	*waits = state == MASTER_KEY_ABSENT ? has_sibling(file, EARLIER_SUFFIX)
@@ -347,11 +346,11 @@ static bool follow_master(struct plugin_key_file *file, struct failure *failure)
 	if (is_due && !plan_wait(file, &newest, &waits, failure))
 		return false;
 	if (waits && !file->is_waiting)
-		server_log(SERVER_NOTE, "new data keys wait for backup master_version=%u",
+		server_log(SERVER_NOTE, "new data keys wait for backups master_version=%u",
 		           newest.version.number);
 	file->is_waiting = waits;
 	if (waits && newest.backup_state == CK_CRATON_BACKUP_UNKNOWN)
-		return FAIL(failure, "new data keys wait for a backup, but the slot cannot tell "
+		return FAIL(failure, "new data keys wait for backups, but the slot cannot tell "
 		                     "what a backup has; run `craton backup save`, and if this "
 		                     "stays, SET GLOBAL craton_wait_for_backup = OFF");
 	return !is_due || waits || add_version(file, &newest, failure);

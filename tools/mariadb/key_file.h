@@ -35,10 +35,9 @@ struct plugin_key_file {
 	/* True if the plugin must not lock or write any file, as in mariadb-backup. */
 	bool is_read_only;
 
-	/* The setting that delays a new version of the data keys until a backup of the cluster
-	 * contains its master key version. With CHOICE_AUTO, the plugin waits if
-	 * PATH.wait-for-backup exists, the PKCS#11 module can report on backups, and new secrets
-	 * are random. */
+	/* The setting that delays a new version of the data keys until two backups of the cluster
+	 * contain its master key version. With CHOICE_AUTO, the plugin waits if new secrets are
+	 * random. */
 	enum choice wait_for_backup;
 
 	/* The setting that derives each new secret from the previous one, so that copies of the key
@@ -64,7 +63,7 @@ struct plugin_key_file {
 	/* True if the file on disk equals `stored`, and contains every version in `keys`. */
 	bool is_complete;
 
-	/* True while a new version of the data keys is delayed until a backup contains the newest
+	/* True while a new version of the data keys is delayed until two backups contain the newest
 	 * master key version. */
 	bool is_waiting;
 

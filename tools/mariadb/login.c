@@ -114,22 +114,12 @@ static bool check_label_is_unique(const struct slot_login *login, const CK_SLOT_
 	for (CK_ULONG i = 0; i < count; i++) {
 		CK_TOKEN_INFO token;
 		CK_RV rv = login->slot.p11->C_GetTokenInfo(others[i], &token);
-		if (rv != CKR_OK || !has_label(&token, label))
-			continue;
-		if (login->slot.craton)
-			return FAIL(
-				failure,
-				"several slots are labelled '%s'; remove craton_slot to use the "
-				"slot of craton.conf, or remove a [client] section there",
-				label);
-
-		/* Earlier releases accepted equal labels with other makers' modules, so this only
-		 * warns. */
-		server_log(SERVER_WARNING,
-		           "several slots are labelled '%s', and the first is used; give the "
-		           "others another label",
-		           label);
-		break;
+		if (rv == CKR_OK && has_label(&token, label))
+			return FAIL(failure, "several slots are labelled '%s'; %s", label,
+			            login->slot.craton
+			                    ? "remove craton_slot to use the slot of craton.conf, "
+			                      "or remove a [client] section there"
+			                    : "give the others another label");
 	}
 	return true;
 }

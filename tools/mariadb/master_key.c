@@ -20,11 +20,6 @@ void master_key_unload(void)
 	login.slot.p11->C_Finalize(NULL);
 }
 
-bool master_key_reports_backups(void)
-{
-	return login.slot.craton != NULL;
-}
-
 bool master_key_check_start(bool is_requested, struct failure *failure)
 {
 	return login_check_start(&login, is_requested, failure);
@@ -85,6 +80,10 @@ bool master_key_find_newest(struct newest_master *newest, struct failure *failur
 	       check_result("the check for a backup",
 	                    key_slot_get_backup_state(&login.slot, newest->version.handle,
 	                                              &newest->backup_state),
+	                    failure) &&
+	       check_result("the check for a backup",
+	                    key_slot_get_second_backup_state(&login.slot, newest->version.handle,
+	                                                     &newest->second_backup_state),
 	                    failure);
 }
 

@@ -31,9 +31,9 @@ struct master_settings {
 struct newest_master {
 	struct key_version version;
 
-	/* A CK_CRATON_BACKUP_* value that says whether a backup of the cluster contains this
-	 * version. */
-	CK_ULONG backup_state;
+	/* The CK_CRATON_BACKUP_* values that say whether the cluster's latest backup contains this
+	 * version, and whether the backup before it does. */
+	CK_ULONG backup_state, second_backup_state;
 };
 
 /* Loads and initialises the PKCS#11 module, without waiting for the slot to be available. The
@@ -44,15 +44,11 @@ bool master_key_load(const struct master_settings *settings, struct failure *fai
  * fails. */
 void master_key_unload(void);
 
-/* Returns true if the module can report whether a backup contains a key. Only Craton's library
- * can. */
-bool master_key_reports_backups(void);
-
 /* Checks that the server could log in again after a restart, with the settings and the PIN file as
  * they are now. login_check_start in tools/mariadb/login.h has the details. */
 bool master_key_check_start(bool is_requested, struct failure *failure);
 
-/* Finds the newest version of the master key, and whether a backup contains it. It succeeds only if
+/* Finds the newest version of the master key, and whether backups contain it. It succeeds only if
  * the view of the slot can be brought up to date, so the calls that follow see that view too. */
 bool master_key_find_newest(struct newest_master *newest, struct failure *failure);
 

@@ -142,7 +142,7 @@ static MYSQL_SYSVAR_UINT(check_interval, check_interval_s, PLUGIN_VAR_RQCMDARG,
 static MYSQL_SYSVAR_BOOL(check_now, check_now, PLUGIN_VAR_OPCMDARG,
                          "Set it to start a check in the background", NULL, request_check, 0);
 static MYSQL_SYSVAR_ENUM(wait_for_backup, wait_for_backup, PLUGIN_VAR_RQCMDARG,
-                         "Use new data keys only once a backup has their master version", NULL,
+                         "Use new data keys only once two backups have their master version", NULL,
                          set_wait_for_backup, CHOICE_AUTO, &choices);
 static MYSQL_SYSVAR_ENUM(shared_keys, shared_keys, FIXED,
                          "Derive new data keys, so that copies of one key file stay equal", NULL,

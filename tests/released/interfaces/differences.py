@@ -7,6 +7,10 @@ Difference = collections.namedtuple("Difference", "case before now notice reason
 OLD_TICKETS = "No cluster accepts the logins of 0.1.0 any more, so nothing is left to end or to report."
 
 DIFFERENCES = [
+    Difference("craton key rotate unasked .*", "exits with 0", "exits with 1", "first rotation needs `--yes` or a period",
+               "A program that decrypts by the label would lose its data."),
+    Difference(r"craton key rotate --due --json .*\(no backup has the key\)", "exits with 0", "exits with 1", "exits with 1 while a due key waits",
+               "The command has not done its job."),
     Difference(r"craton slot create .* \(the label is in use\)", "exits with 0", "exits with 1", "`slot create --force`",
                "An application that finds its slot by label cannot tell two such slots apart."),
     Difference(r"cratond.conf \[token\] check_results", 'has the default "no"', 'has the default "yes"', "set `check_results = no` under `[token]`",

@@ -142,6 +142,8 @@ def run_audit(w):
 
 def run_key_options(w):
     w.await_output(f"craton key create limited --mechanisms aes-gcm --json {SLOT}").record()
+    w.prepare(f"craton key create unasked {SLOT}")
+    w.succeed(f"craton key rotate unasked {SLOT}", "no terminal")
     w.succeed(f"craton key rotate limited --yes --mechanisms aes-gcm --json {SLOT}")
     w.fail(f"craton key create other --mechanisms nothing {SLOT}")
     w.succeed(f"craton key convert limited --json {SLOT}")

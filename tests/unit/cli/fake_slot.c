@@ -63,14 +63,17 @@ static void apply_template(CK_OBJECT_HANDLE object, const CK_ATTRIBUTE *template
 {
 	for (size_t i = 0; i < count; i++) {
 		const CK_ATTRIBUTE *inner = template[i].pValue;
-		if (template[i].type != CKA_WRAP_TEMPLATE)
-			fake_slot_set(object, template[i].type, template[i].pValue,
-			              template[i].ulValueLen);
-		for (size_t k = 0; template[i].type == CKA_WRAP_TEMPLATE &&
-		                   k < template[i].ulValueLen / sizeof *inner;
-		     k++)
-			fake_slot_set(object, FAKE_WRAPS_ONLY(inner[k].type), inner[k].pValue,
-			              inner[k].ulValueLen);
+		CK_ATTRIBUTE_TYPE type = template[i].type;
+		if (type != CKA_WRAP_TEMPLATE && type != CKA_UNWRAP_TEMPLATE) {
+			fake_slot_set(object, type, template[i].pValue, template[i].ulValueLen);
+			continue;
+		}
+
+		for (size_t k = 0; k < template[i].ulValueLen / sizeof *inner; k++)
+			fake_slot_set(object,
+			              type == CKA_WRAP_TEMPLATE ? FAKE_WRAPS_ONLY(inner[k].type)
+			                                        : FAKE_UNWRAPS_WITH(inner[k].type),
+			              inner[k].pValue, inner[k].ulValueLen);
 	}
 }
 
@@ -90,8 +93,11 @@ CK_OBJECT_HANDLE fake_slot_add(CK_SESSION_HANDLE session, const CK_ATTRIBUTE *te
 
 void fake_slot_back_up(void)
 {
-	for (CK_OBJECT_HANDLE object = 1; object <= fake_slot->count; object++)
-		fake_slot->objects[object].backup_state = CK_CRATON_BACKUP_HAS;
+	for (CK_OBJECT_HANDLE handle = 1; handle <= fake_slot->count; handle++) {
+		struct fake_object *object = &fake_slot->objects[handle];
+		object->second_backup_state = (CK_BYTE)object->backup_state;
+		object->backup_state = CK_CRATON_BACKUP_HAS;
+	}
 	fake_slot->new_backup_state = CK_CRATON_BACKUP_LACKS;
 }
 
@@ -172,8 +178,27 @@ static CK_RV set_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
 		return fake_slot->change_refusal;
 	if (fake_slot->objects[object].backup_state == CK_CRATON_BACKUP_HAS)
 		fake_slot->objects[object].backup_state = CK_CRATON_BACKUP_OLDER;
+	if (fake_slot->objects[object].second_backup_state == CK_CRATON_BACKUP_HAS)
+		fake_slot->objects[object].second_backup_state = CK_CRATON_BACKUP_OLDER;
 	apply_template(object, template, count);
 	return CKR_OK;
+}
+
+/* Returns false unless `wanted` is an attribute that is not stored as it is read. */
+static bool read_computed(CK_OBJECT_HANDLE object, CK_ATTRIBUTE *wanted)
+{
+	if (wanted->type == CKA_CRATON_SECOND_BACKUP) {
+		*(CK_BYTE *)wanted->pValue = fake_slot->objects[object].second_backup_state;
+		return true;
+	}
+
+	const struct fake_attribute *id = fake_slot_get(object, FAKE_UNWRAPS_WITH(CKA_ID));
+	CK_ATTRIBUTE *inner = wanted->pValue;
+	if (wanted->type != CKA_UNWRAP_TEMPLATE || !inner || !id || id->size != inner->ulValueLen)
+		return false;
+
+	memcpy(inner->pValue, id->value, id->size);
+	return true;
 }
 
 static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
@@ -182,6 +207,9 @@ static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
 	CK_RV rv = CKR_OK;
 	(void)session;
 	for (CK_ATTRIBUTE *wanted = template; wanted < template + count; wanted++) {
+		if (read_computed(object, wanted))
+			continue;
+
 		const struct fake_attribute *stored = fake_slot_get(object, wanted->type);
 		bool fits = stored && (!wanted->pValue || stored->size <= wanted->ulValueLen);
 		if (fits && wanted->pValue)

@@ -18,6 +18,8 @@
 #define FAKE_SOURCE 2 /* the session of the second token */
 /* The type under which an attribute of a CKA_WRAP_TEMPLATE is stored. */
 #define FAKE_WRAPS_ONLY(type) (CKA_VENDOR_DEFINED | (type))
+/* The same for a CKA_UNWRAP_TEMPLATE, of which only a CKA_ID can be read back. */
+#define FAKE_UNWRAPS_WITH(type) (CKA_VENDOR_DEFINED | 0x10000 | (type))
 
 struct fake_attribute {
 	CK_ATTRIBUTE_TYPE type;
@@ -31,6 +33,8 @@ struct fake_object {
 	/* CK_CRATON_BACKUP_*. A new object begins with fake_slot.new_backup_state, and a change
 	 * turns HAS into OLDER */
 	CK_ULONG backup_state;
+	/* The same for the backup before the latest one. It begins as CK_CRATON_BACKUP_UNKNOWN. */
+	CK_BYTE second_backup_state;
 	size_t count;
 	struct fake_attribute attributes[FAKE_ATTRIBUTES_MAX];
 };

@@ -46,7 +46,6 @@ static void decide_step(struct due_model *model, size_t timer)
 	}
 
 	const struct due_facts facts = { .is_due = version_find_newest(&versions)->number == 1,
-		                         .can_write_escrow = true,
 		                         .backup_state = CK_CRATON_BACKUP_HAS };
 	struct version_step step;
 	bool proceeds = due_next(&versions, &facts, &step) == DUE_PROCEED;
@@ -171,9 +170,11 @@ static void due_key_waits_unless_a_backup_has_it(void)
 static void timer_never_ends_an_escrow(void)
 {
 	begin_with_due_key();
+	case_facts.escrow_obstacle = DUE_NEEDS_ESCROW;
+	CHECK_EQUAL(judge_case(), DUE_PROCEED);
 	case_list[0].is_escrowed = true;
 	CHECK_EQUAL(judge_case(), DUE_NEEDS_ESCROW);
-	case_facts.can_write_escrow = true;
+	case_facts.escrow_obstacle = DUE_PROCEED;
 	CHECK_EQUAL(judge_case(), DUE_PROCEED);
 
 	/* A rotation with `--escrow none` has left this version. */

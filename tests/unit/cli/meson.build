@@ -5,7 +5,7 @@ cli_support_lib = static_library('cli-support', 'fake_backups.c', 'fake_offers.c
 cli_fakes_dep = declare_dependency(link_with: [cli_support_lib, fake_node_lib, fake_slot_lib, store_world])
 unit_programs += { 'cli': { 'needs': [cli_fakes_dep, cli_dep, node_state_dep, manual_support_dep], 'workdir': meson.project_source_root(), 'long': ['renewal'], 'files': [
   'audit', 'clients', 'cluster_settings', 'command', 'dev', 'import_commands', 'import_renewal', 'import_secret',
-  'issue', 'key_commands', 'key_due', 'key_import', 'key_kmip', 'key_lookup', 'key_refusals', 'key_versions', 'manual', 'master_key', 'print', 'redact', 'renewal', 'resident', 'revocation', 'slots', 'times', 'user_files',
+  'issue', 'key_commands', 'key_due', 'key_existing', 'key_import', 'key_kmip', 'key_lookup', 'key_recipient', 'key_refusals', 'key_versions', 'manual', 'master_key', 'print', 'redact', 'renewal', 'resident', 'revocation', 'slots', 'times', 'user_files',
 ] } }
 unit_programs += { 'cli-clock': { 'needs': [cli_fakes_dep, cli_dep, certificates_support_dep, stepped_clock_dep], 'files': [
   'approve', 'backup', 'backup_plan', 'foreign_cluster', 'member', 'member_code', 'stale', 'verify',

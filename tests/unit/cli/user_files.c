@@ -178,6 +178,8 @@ static void escrow_is_for_the_end_of_one_chain(void)
 		{ read_recipient,
 		  "openssl req -x509 -key leaf.key -subj /CN=Authority; head -3 leaf.pem",
 		  "no END line" },
+		{ read_recipient, "openssl req -x509 -key leaf.key -subj /CN=Authority",
+		  "marked as an authority's" },
 		{ read_recipient, "cat leaf.pem leaf.key | iconv -t utf-16", "belongs offline" },
 		{ read_recipient, EXPORT, "belongs offline" },
 		{ read_recipient, "openssl pkcs12 -export -nokeys -in leaf.pem -passout file:pass",
@@ -188,10 +190,6 @@ static void escrow_is_for_the_end_of_one_chain(void)
 	check_cases(cases, COUNT(cases));
 	CHECK_TEXT(escrow.recipient.description, "CN=Leaf (RSA, 2048 bits, SHA-256 ");
 	CU_ASSERT_STRING_EQUAL(escrow.recipient.warning.text, "");
-	CU_ASSERT_STRING_EQUAL(
-		read_recipient(make_file("openssl req -x509 -key leaf.key -subj /CN=Authority")),
-		"");
-	CHECK_TEXT(escrow.recipient.warning.text, "marked as an authority's");
 }
 
 static void key_comes_through_a_pipe(void)

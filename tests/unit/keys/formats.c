@@ -53,7 +53,7 @@ static void damaged_file_is_refused_with_its_reason(void)
 			CU_ASSERT_STRING_EQUAL(reformat_text(cases[i][0]), cases[i][1]);
 }
 
-static void earlier_envelope_is_kept_until_a_backup_has_the_newest_version(void)
+static void earlier_envelope_is_kept_until_it_is_destroyed_and_saved_twice(void)
 {
 	enum {
 		UNKNOWN = CK_CRATON_BACKUP_UNKNOWN,
@@ -67,16 +67,18 @@ static void earlier_envelope_is_kept_until_a_backup_has_the_newest_version(void)
 	} cases[] = {
 		{ { LACKS, OLDER, .is_replaced = true }, EARLIER_SAVE },
 		{ { UNKNOWN, UNKNOWN, .is_replaced = true }, EARLIER_SAVE },
-		/* the backup may have the newest version while it was pending */
-		{ { OLDER, OLDER, .is_replaced = true }, EARLIER_SAVE },
 		{ { LACKS, LACKS, .is_replaced = true, .exists = true }, EARLIER_KEEP },
 		{ { LACKS, OLDER, .is_replaced = true, .exists = true, .opens = true },
 		  EARLIER_KEEP },
 		{ { LACKS, OLDER, .is_replaced = true, .exists = true }, EARLIER_SAVE },
 		{ { LACKS, LACKS, .exists = true }, EARLIER_KEEP },
 		{ { UNKNOWN, UNKNOWN, .exists = true }, EARLIER_KEEP },
-		{ { HAS, HAS, .exists = true, .opens = true }, EARLIER_REMOVE },
-		{ { HAS, HAS, .is_replaced = true }, EARLIER_KEEP },
+		{ { HAS, HAS, .exists = true, .opens = true }, EARLIER_KEEP },
+		{ { HAS, HAS, .is_replaced = true }, EARLIER_SAVE },
+		{ { HAS, HAS, .exists = true, .is_destroyed = true }, EARLIER_REMOVE },
+		{ { LACKS, HAS, .exists = true, .is_destroyed = true }, EARLIER_KEEP },
+		/* the backup may have the newest version while it was pending */
+		{ { OLDER, HAS, .exists = true, .is_destroyed = true }, EARLIER_KEEP },
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
 		CHECK_EQUAL(10 * i + master_plan_earlier(&cases[i].facts),
@@ -104,5 +106,5 @@ static void label_loses_only_the_ending_of_its_own_version(void)
 
 TESTS("keys formats", SAY(wrapped_file_survives_an_editor),
       SAY(damaged_file_is_refused_with_its_reason),
-      SAY(earlier_envelope_is_kept_until_a_backup_has_the_newest_version),
+      SAY(earlier_envelope_is_kept_until_it_is_destroyed_and_saved_twice),
       SAY(label_loses_only_the_ending_of_its_own_version))

@@ -26,11 +26,6 @@ static bool fail_because(enum failure_cause cause, const char *text, struct fail
 	return false;
 }
 
-bool master_key_reports_backups(void)
-{
-	return !token.is_foreign;
-}
-
 bool master_key_get_backup_state(const struct key_id *id, CK_ULONG *state, struct failure *why)
 {
 	(void)why;
@@ -38,7 +33,7 @@ bool master_key_get_backup_state(const struct key_id *id, CK_ULONG *state, struc
 	*state = version >= token.first_saved && version <= token.last_saved
 	                 ? CK_CRATON_BACKUP_HAS
 	                 : CK_CRATON_BACKUP_LACKS;
-	if (token.hides_backups || token.is_foreign)
+	if (token.hides_backups)
 		*state = CK_CRATON_BACKUP_UNKNOWN;
 	if (!has_master(id))
 		*state = MASTER_KEY_ABSENT;
@@ -51,6 +46,9 @@ bool master_key_find_newest(struct newest_master *newest, struct failure *why)
 		return fail_because(CAUSE_VIEW_OUTDATED, "no majority", why);
 	newest->version = (struct key_version){ .id = make_master_id(token.newest),
 		                                .number = token.newest + token.number_offset };
+	newest->second_backup_state = token.newest <= token.last_before && !token.hides_backups
+	                                      ? CK_CRATON_BACKUP_HAS
+	                                      : CK_CRATON_BACKUP_UNKNOWN;
 	return master_key_get_backup_state(&newest->version.id, &newest->backup_state, why);
 }
 
@@ -85,8 +83,16 @@ bool master_key_unwrap(const struct wrapped_file *envelope, char *clear, size_t 
 
 void save_backup(void)
 {
+	token.first_before = token.first_saved;
+	token.last_before = token.last_saved;
 	token.first_saved = token.oldest;
 	token.last_saved = token.newest;
+}
+
+void lose_latest_backup(void)
+{
+	token.first_saved = token.first_before;
+	token.last_saved = token.last_before;
 }
 
 void restore_backup(void)
@@ -94,4 +100,5 @@ void restore_backup(void)
 	for (; token.newest > token.last_saved; token.newest--)
 		token.restores[token.newest]++;
 	token.oldest = token.first_saved;
+	token.first_before = token.last_before = 0;
 }

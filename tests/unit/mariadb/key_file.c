@@ -119,7 +119,6 @@ static void start_with_settings(const char *text, enum choice wait_for_backup,
 	stop_server();
 	unlink(file.receipt);
 	unlink(get_path("keys.earlier").text);
-	unlink(get_path("keys.wait-for-backup").text);
 	store_text(text, 1);
 	CU_ASSERT_TRUE_FATAL(refresh_file());
 }
@@ -330,7 +329,7 @@ static void full_key_file_still_moves_to_the_new_master(void)
 	     size + sizeof "version 1001 " SECRET MASTER_1 <= sizeof text;)
 		size += (size_t)sprintf(text + size, "version %u " SECRET MASTER_1,
 		                        2 * count++ + 1);
-	start_with(text);
+	start_with_settings(text, CHOICE_OFF, CHOICE_AUTO);
 	token.newest = 2;
 	check_refused(refresh_file(), "full");
 	token.oldest = 2;
@@ -340,7 +339,7 @@ static void full_key_file_still_moves_to_the_new_master(void)
 
 static void key_file_at_the_limit_of_the_token_still_moves_to_the_new_master(void)
 {
-	start_with(FIRST_KEYS);
+	start_with_settings(FIRST_KEYS, CHOICE_OFF, CHOICE_AUTO);
 	token.size_max = strlen(FIRST_KEYS);
 	token.newest = 2;
 	check_refused(refresh_file(), "too long");
@@ -377,31 +376,62 @@ static void start_after_backup(enum choice wait_for_backup, enum choice shared_k
 	save_backup();
 }
 
-static void new_keys_wait_for_a_backup_of_their_master(void)
+static void new_keys_wait_for_two_backups_of_their_master(void)
 {
-	start_after_backup(CHOICE_ON, CHOICE_OFF);
+	start_after_backup(CHOICE_AUTO, CHOICE_OFF);
 	CU_ASSERT_TRUE(rotate_master() && restart_server());
 	CU_ASSERT_TRUE(file.is_waiting && has_file("keys.earlier"));
 	CHECK_EQUAL(version_id_number(&file.stored.id), 2);
-	CHECK_EQUAL(get_latest_version(), 1);
+
 	save_backup();
-	CU_ASSERT_TRUE(refresh_file());
-	CU_ASSERT_FALSE(file.is_waiting || has_file("keys.earlier"));
+	CU_ASSERT_TRUE(refresh_file() && file.is_waiting);
+	CHECK_EQUAL(get_latest_version(), 1);
+
+	save_backup();
+	CU_ASSERT_TRUE(refresh_file() && !file.is_waiting);
 	CHECK_EQUAL(get_latest_version(), 3);
 	CHECK_EQUAL(warning_count, 0);
 }
 
-static void only_a_new_installation_waits_by_default(void)
+static void earlier_envelope_stays_until_its_master_is_destroyed(void)
 {
 	start_after_backup(CHOICE_AUTO, CHOICE_OFF);
 	CU_ASSERT_TRUE(rotate_master());
-	CHECK_EQUAL(get_latest_version(), 3);
-	CHECK_EQUAL(warning_count, 1);
 	save_backup();
-	copy_file("keys", "keys.wait-for-backup");
-	CU_ASSERT_TRUE(rotate_master() && file.is_waiting);
-	file.wait_for_backup = CHOICE_OFF;
+	save_backup();
+	CU_ASSERT_TRUE(refresh_file() && refresh_file() && has_file("keys.earlier"));
+
+	token.oldest = 2;
 	CU_ASSERT_TRUE(refresh_file());
+	CU_ASSERT_FALSE(has_file("keys.earlier"));
+}
+
+/* The operator destroys the first version, and trusts a backup that is then lost. */
+static void server_starts_after_the_loss_of_the_latest_backup(void)
+{
+	for (enum choice shared_keys = CHOICE_OFF; shared_keys <= CHOICE_ON; shared_keys++) {
+		start_after_backup(CHOICE_AUTO, shared_keys);
+		CU_ASSERT_TRUE(rotate_master());
+		token.oldest = 2;
+		save_backup();
+		CU_ASSERT_TRUE(refresh_file());
+
+		lose_latest_backup();
+		restore_backup();
+		CU_ASSERT_TRUE(restart_server());
+	}
+}
+
+static void shared_keys_survive_a_lost_backup_between_two_rotations(void)
+{
+	start_after_backup(CHOICE_AUTO, CHOICE_ON);
+	CU_ASSERT_TRUE(rotate_master());
+	save_backup();
+	CU_ASSERT_TRUE(rotate_master());
+
+	lose_latest_backup();
+	restore_backup();
+	CU_ASSERT_TRUE(restart_server());
 	CHECK_EQUAL(get_latest_version(), 5);
 }
 
@@ -416,11 +446,10 @@ static void cluster_without_any_backup_is_not_waited_for(void)
 static void unknown_state_of_backups_is_reported(void)
 {
 	start_after_backup(CHOICE_AUTO, CHOICE_OFF);
-	copy_file("keys", "keys.wait-for-backup");
 	token.hides_backups = true;
 	check_refused(rotate_master(), "cannot tell");
 	CHECK_EQUAL(get_latest_version(), 1);
-	token.is_foreign = true;
+	file.wait_for_backup = CHOICE_OFF;
 	CU_ASSERT_TRUE(refresh_file() && has_file("keys.earlier"));
 	CHECK_EQUAL(get_latest_version(), 3);
 	CHECK_EQUAL(warning_count, 1);
@@ -457,7 +486,6 @@ static void earlier_envelope_is_renewed_after_a_backup_that_no_check_saw(void)
 static void shared_keys_survive_a_restore_without_a_wait(void)
 {
 	start_after_backup(CHOICE_AUTO, CHOICE_ON);
-	copy_file("keys", "keys.wait-for-backup");
 	CU_ASSERT_TRUE(rotate_master() && rotate_master());
 	struct key_text third = get_key(1, 5);
 	restore_backup();
@@ -660,8 +688,10 @@ TESTS_WITH("key_file", make_folder, remove_folder, SAY(keys_are_derived_as_the_m
            SAY(full_key_file_still_moves_to_the_new_master),
            SAY(key_file_at_the_limit_of_the_token_still_moves_to_the_new_master),
            SAY(backup_program_refuses_the_keys_of_another_server),
-           SAY(backup_program_writes_nothing), SAY(new_keys_wait_for_a_backup_of_their_master),
-           SAY(only_a_new_installation_waits_by_default),
+           SAY(backup_program_writes_nothing), SAY(new_keys_wait_for_two_backups_of_their_master),
+           SAY(earlier_envelope_stays_until_its_master_is_destroyed),
+           SAY(server_starts_after_the_loss_of_the_latest_backup),
+           SAY(shared_keys_survive_a_lost_backup_between_two_rotations),
            SAY(cluster_without_any_backup_is_not_waited_for),
            SAY(unknown_state_of_backups_is_reported),
            SAY(server_starts_after_a_restore_that_undoes_several_rotations),

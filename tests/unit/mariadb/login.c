@@ -239,6 +239,9 @@ static void second_slot_never_replaces_the_first(void)
 	token.is_down = false;
 	CU_ASSERT_FALSE(restart_with_label("a"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(failure.text, "several slots are labelled 'a'"));
+
+	login.slot.craton = NULL; /* another maker's module */
+	CU_ASSERT_FALSE(login_open(&login, &failure));
 }
 
 static void pin_beyond_ascii_is_read_from_utf16(void)

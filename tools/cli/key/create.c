@@ -2,6 +2,7 @@
 #include "tools/cli/key/create.h"
 #include "common/base/text/json_output.h"
 #include "common/base/text/shell_word.h"
+#include "tools/cli/key/existing.h"
 #include "tools/cli/key/master_name.h"
 #include "tools/cli/key/period/by_label.h"
 #include "tools/cli/key/period/period.h"
@@ -15,7 +16,9 @@
 static enum err make_escrowed(struct key_create_task *creation, struct complaint *complaint)
 {
 	const struct key_session *session = &creation->session;
-	const struct key_order *order = &creation->order;
+	struct key_order *order = &creation->order;
+	order->recipient_hash = creation->escrow.recipient.hash;
+
 	CK_OBJECT_HANDLE key;
 	CK_RV rv = key_kind_generate(session, order, true, &key);
 	if (rv != CKR_OK)
@@ -109,6 +112,26 @@ enum err key_create_perform(struct key_create_task *creation, const struct key_v
 	return change_version(creation, versions, step, complaint);
 }
 
+static enum err check_recipient(const struct key_create_task *creation,
+                                const struct key_versions *versions, struct complaint *complaint)
+{
+	const char *label = creation->order.label;
+	const struct key_version *escrowed = due_find_escrowed(versions);
+	if (!escrowed || creation->run.escrow != ESCROW_WANTED || creation->options->force)
+		return ERR_OK;
+
+	enum escrow_match match;
+	CK_RV rv = escrow_compare_recipient(&creation->escrow, &creation->session, label, escrowed,
+	                                    &match);
+	if (rv != CKR_OK || match != ESCROW_OTHER_RECIPIENT)
+		return key_explain(rv, complaint, "the recipient of \"%s\" cannot be read", label);
+
+	return complain(complaint, ERR_REFUSED,
+	                "\"%s\" is in escrow for another recipient than %s; give its own with "
+	                "--escrow, or add --force to change the recipient",
+	                label, creation->escrow.recipient.description);
+}
+
 static enum err permit_rotation(struct key_create_task *creation,
                                 const struct key_versions *versions, struct complaint *complaint)
 {
@@ -118,9 +141,13 @@ static enum err permit_rotation(struct key_create_task *creation,
 
 	creation->is_permitted = true;
 	enum err err = by_label_check_rotation(&creation->session, label, versions, complaint);
+	if (err == ERR_OK)
+		err = check_recipient(creation, versions, complaint);
 	if (err != ERR_OK)
 		return err;
-	return by_label_confirm_rotation(creation->options, label, versions, complaint);
+
+	return by_label_confirm_rotation(creation->options, &creation->session, label, versions,
+	                                 creation->order.period_s, complaint);
 }
 
 static enum err perform_step(struct key_create_task *creation, const struct key_versions *versions,
@@ -229,24 +256,21 @@ static void print_advice(const struct key_create_task *creation,
 		       "convert --help` tells what to do.\n");
 }
 
-static void warn_of_label_programs(const struct key_create_task *creation,
-                                   const struct key_version *result)
+/* A period or a first rotation is the moment at which the owner consents to rotations. */
+static void warn_of_label_programs(const struct key_create_task *creation)
 {
 	uint64_t period_s = creation->order.period_s;
-	if (!creation->run.is_rotation && (!period_s || period_s == KEY_PERIOD_REFUSED))
+	bool is_first = creation->run.is_rotation && creation->first.list &&
+	                by_label_is_first_rotation(&creation->first);
+	if (!is_first && (!period_s || period_s == KEY_PERIOD_REFUSED))
 		return;
 
 	fflush(stdout);
 	by_label_print_risk(stderr);
-	if (!creation->run.is_rotation || !creation->first.list)
-		return;
 
-	/* An interrupted run may have switched the result on, and left its predecessor on too. */
 	const struct key_version *previous = version_find_labelled(&creation->first);
-	if (previous && previous->handle == result->handle)
-		previous = version_find_superseded(&creation->first);
-	if (previous)
-		by_label_advise_revert(creation->order.label, &creation->first, previous, result);
+	if (is_first && previous)
+		by_label_advise_revert(creation->order.label, previous);
 }
 
 static void warn_of_doubtful_keys(const struct key_versions *versions)
@@ -306,18 +330,15 @@ static char *format_uri(const struct key_create_task *creation, const struct key
 	                  key_kind_is_pair(&order->kind) ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
 }
 
-/* For --if-missing. The key need not fit the other options, so the result does not repeat them. */
-static enum err keep_key(const struct key_create_task *creation, const struct key_version *version,
-                         struct complaint *complaint)
+/* For --if-missing. */
+static enum err keep_key(const struct key_create_task *creation,
+                         const struct key_versions *versions, struct complaint *complaint)
 {
 	const struct key_order *order = &creation->order;
-	if (version->type != order->kind.type ||
-	    (version->type == CKK_AES && version->size != order->kind.size))
-		return complain(complaint, ERR_REFUSED,
-		                "slot %lu already has a key \"%s\", whose type is not %s; choose "
-		                "another label, or see `craton key show %s`",
-		                creation->session.slot, order->label, order->kind.name,
-		                shell_word_quote(order->label).text);
+	const struct key_version *version = nullptr;
+	enum err err = key_existing_check(creation, versions, &version, complaint);
+	if (err != ERR_OK)
+		return err;
 
 	char *uri = format_uri(creation, version);
 	if (!uri)
@@ -349,7 +370,7 @@ static enum err print_result(struct key_create_task *creation, const struct key_
 	free(uri);
 	if (!creation->options->json)
 		print_advice(creation, versions, version);
-	warn_of_label_programs(creation, version);
+	warn_of_label_programs(creation);
 	warn_of_doubtful_keys(versions);
 	if (order->period_s && order->period_s != KEY_PERIOD_REFUSED)
 		period_warn_of_obstacle(order->label, versions);
@@ -396,15 +417,9 @@ static enum err report_end(struct key_create_task *creation, const struct key_ve
 			                complaint->text);
 		return print_result(creation, versions, step.version, complaint);
 	case VERSION_LABEL_TAKEN:
-		if (creation->options->rotate_after && step.version &&
-		    step.version->type == CKK_AES)
-			fprintf(stderr,
-			        "craton: an existing key keeps its period; `craton key set %s "
-			        "--rotate-after %s` changes it\n",
-			        word.text, shell_word_quote(creation->options->rotate_after).text);
 		if (creation->options->if_missing && step.version &&
 		    step.version->state != VERSION_PENDING)
-			return keep_key(creation, step.version, complaint);
+			return keep_key(creation, versions, complaint);
 		if (creation->has_switched_on)
 			return complain(
 				complaint, ERR_REFUSED,

@@ -4,6 +4,7 @@
 #include "common/base/text/format.h"
 #include "tools/cli/key/transfer/export_record.h"
 #include <ctype.h>
+#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -77,6 +78,46 @@ void escrow_remove_file(const struct escrow *escrow, const char *label, const st
 
 	unlink(file.path);
 	unlink(file.spare_path);
+}
+
+/* ---- the recipient of a version */
+
+static bool has_file_for_any_recipient(const struct escrow *escrow, const struct key_id *id)
+{
+	DIR *folder = opendir(escrow->folder);
+	if (!folder)
+		return false;
+
+	struct path part = path_format("-%s-", key_id_format(id).text);
+	const struct dirent *entry = readdir(folder);
+	while (entry && !(strstr(entry->d_name, part.text) && strstr(entry->d_name, ".escrow")))
+		entry = readdir(folder);
+
+	bool is_found = entry != nullptr;
+	closedir(folder);
+	return is_found;
+}
+
+CK_RV escrow_compare_recipient(const struct escrow *escrow, const struct key_session *session,
+                               const char *label, const struct key_version *version,
+                               enum escrow_match *out)
+{
+	uint8_t hash[SHA256_SIZE] = {};
+	CK_ATTRIBUTE record[] = { KEY_ATTRIBUTE(CKA_ID, hash) };
+	CK_ATTRIBUTE template = KEY_ATTRIBUTE(CKA_UNWRAP_TEMPLATE, record);
+	CK_RV rv = key_slot_read(KEY_SLOT(session), version->handle, &template, 1);
+
+	bool has_record = rv == CKR_OK && template.ulValueLen == sizeof record;
+	bool is_same = has_record ? memcmp(hash, escrow->recipient.hash, sizeof hash) == 0
+	                          : escrow_find_file(escrow, label, &version->id,
+	                                             &(struct escrow_file){});
+	if (is_same)
+		*out = ESCROW_SAME_RECIPIENT;
+	else if (has_record || has_file_for_any_recipient(escrow, &version->id))
+		*out = ESCROW_OTHER_RECIPIENT;
+	else
+		*out = ESCROW_UNKNOWN_RECIPIENT;
+	return rv;
 }
 
 /* ---- writing */

@@ -3,6 +3,10 @@
  * is kept outside the cluster. The file holds only the ciphertext, so `openssl pkeyutl -decrypt`
  * can open it. A spare file beside it has a second encryption, in case the token has got the first
  * wrong. Files of releases up to 0.6.0 have no spare.
+ *
+ * A version remembers its recipient, whose hash is the CKA_ID in its CKA_UNWRAP_TEMPLATE. That
+ * template cannot be changed, and has no effect on a key that does not unwrap. Versions of releases
+ * up to 0.6.0 lack it, so only the name of their escrow file tells their recipient.
  */
 #pragma once
 #include "common/base/text/json_result.h"
@@ -43,6 +47,13 @@ struct escrow_file {
  */
 bool escrow_find_file(const struct escrow *escrow, const char *label, const struct key_id *id,
                       struct escrow_file *out);
+
+enum escrow_match { ESCROW_UNKNOWN_RECIPIENT, ESCROW_SAME_RECIPIENT, ESCROW_OTHER_RECIPIENT };
+
+/* Tells whether `version` of the key `label` is in escrow for the recipient of `escrow`. */
+CK_RV escrow_compare_recipient(const struct escrow *escrow, const struct key_session *session,
+                               const char *label, const struct key_version *version,
+                               enum escrow_match *out);
 
 /* Returns the spare's path for --json, or null if there is no spare. `file` may be NULL. */
 json_t *escrow_format_spare(const struct escrow_file *file);

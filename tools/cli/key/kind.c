@@ -157,6 +157,7 @@ static CK_RV generate_secret(const struct key_session *session, const struct key
 	key_period_encode(order->period_s, period);
 
 	CK_ATTRIBUTE wrappable[] = { OFF(CKA_EXTRACTABLE) };
+	CK_ATTRIBUTE recipient[] = { { CKA_ID, (void *)order->recipient_hash, SHA256_SIZE } };
 	CK_ATTRIBUTE template[] = {
 		NAME(order),
 		KEY_ATTRIBUTE(CKA_VALUE_LEN, kind->size),
@@ -175,13 +176,17 @@ static CK_RV generate_secret(const struct key_session *session, const struct key
 		OFF(CKA_DERIVE),
 		LIMITS(order),
 		KEY_ATTRIBUTE_BOOL(CKA_WRAP_WITH_TRUSTED, order->marks_renaming && !exportable),
-		KEY_ATTRIBUTE(CKA_CRATON_ROTATE_AFTER, period),
+		{},
 	};
 
-	/* The last attribute is only for a token object with a period. */
-	CK_ULONG left_out = order->period_s && !exportable ? 0 : 1;
-	return session->p11->C_GenerateKey(session->handle, &mechanism, template,
-	                                   COUNT(template) - left_out, out);
+	/* The last place is for a token object's period, or for the record of an escrow's recipient
+	 * (tools/cli/key/escrow.h). An extractable key would take that record to other tokens. */
+	CK_ULONG count = COUNT(template) - 1;
+	if (order->period_s && !exportable)
+		template[count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_CRATON_ROTATE_AFTER, period);
+	else if (order->recipient_hash && !order->is_extractable)
+		template[count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_UNWRAP_TEMPLATE, recipient);
+	return session->p11->C_GenerateKey(session->handle, &mechanism, template, count, out);
 }
 
 static CK_ATTRIBUTE describe_group(const struct key_kind *kind)

@@ -75,6 +75,9 @@ struct key_order {
 
 	/* The period of a master key, 0 for none, or KEY_PERIOD_REFUSED. */
 	uint64_t period_s;
+
+	/* The hash of the escrow's recipient (SHA256_SIZE bytes), or NULL without an escrow. */
+	const uint8_t *recipient_hash;
 };
 
 /*

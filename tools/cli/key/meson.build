@@ -1,7 +1,8 @@
 # craton key, which uses the slot through the library.
 cli_key_deps = [cli_audit_dep, loader_dep]
 cli_key_lib = static_library('cli-key',
-  'catalog.c', 'convert.c', 'create.c', 'describe.c', 'destroy.c', 'escrow.c', 'kind.c',
+  'catalog.c', 'convert.c', 'create.c', 'describe.c', 'destroy.c', 'escrow.c',
+  'existing.c', 'kind.c',
   'list.c', 'lookup.c', 'master_name.c', 'object.c', 'public.c', 'recipient.c', 'require.c',
   'retire.c', 'revert.c', 'show.c', 'show_public.c', 'show_records.c', 'state.c', 'undelete.c',
   'export/command.c', 'export/file.c', 'export/rsa_wrap.c', 'export/token.c',

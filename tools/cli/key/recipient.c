@@ -76,14 +76,14 @@ static enum err choose_recipient(const struct key_file *file, struct key_recipie
 	bool is_authority = !file->public_key && X509_check_ca(leaf);
 	if (is_authority && *file->warning.text)
 		return complain(complaint, ERR_CONFIG, "%s", file->warning.text);
-	out->warning = file->warning;
 	if (is_authority)
-		complaint_set(
-			&out->warning,
-			"%s: the certificate is marked as an authority's, and its holder can open "
-			"the wrapped key; if that is meant, give "
-			"the output of `openssl x509 -pubkey -noout` instead",
-			file->path);
+		return complain(complaint, ERR_CONFIG,
+		                "%s: the certificate is marked as an authority's, and its holder "
+		                "could open the wrapped key; if that is meant, give the output of "
+		                "`openssl x509 -pubkey -noout` instead",
+		                file->path);
+
+	out->warning = file->warning;
 	enum err err = take_numbers(key, file->path, out, complaint);
 	snprintf(out->description, sizeof out->description, "%.255s (RSA, %d bits, SHA-256 %.64s)",
 	         leaf ? import_format_subject(leaf).text : file->path, EVP_PKEY_get_bits(key),

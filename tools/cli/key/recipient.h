@@ -23,7 +23,8 @@ struct key_recipient {
 /*
  * Parses `content`, which is an RSA public key or a chain of certificates in any order. Of a chain,
  * the leaf is the recipient. `source` names the file in the complaint. Returns ERR_CONFIG if the
- * content is unusable, which includes a weak key, a private key, and several recipients.
+ * content is unusable, which includes a weak key, a private key, an authority's certificate, and
+ * several recipients.
  */
 enum err recipient_parse_file(struct bytes content, const char *source, struct key_recipient *out,
                               struct complaint *complaint);

@@ -1,7 +1,7 @@
 #include "tools/cli/key/period/by_label.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/shell_word.h"
-#include "common/cryptoki/key/key_period.h"
+#include "tools/cli/key/period/period.h"
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
@@ -34,53 +34,66 @@ static bool has_been_used(const struct key_version *version)
 	return version->state == VERSION_ON || version->state == VERSION_OFF;
 }
 
-static bool has_been_rotated(const struct key_versions *versions)
+/* The first version that replaces another program's key has the number 1. */
+bool by_label_is_first_rotation(const struct key_versions *versions)
 {
-	size_t used = 0;
-	for (size_t i = 0; i < versions->count; i++)
-		used += has_been_used(&versions->list[i]);
-
 	const struct key_version *top = version_find_top(versions);
-	return used > 1 || (top && top->number > 1);
+	if (!top || top != version_find_labelled(versions))
+		return true;
+
+	for (size_t i = 0; i < versions->count; i++) {
+		const struct key_version *version = &versions->list[i];
+		if (!version->number && version->state == VERSION_OFF)
+			return false;
+	}
+	return top->number == 1;
 }
 
-enum err by_label_confirm_rotation(const struct options *options, const char *name,
-                                   const struct key_versions *versions, struct complaint *complaint)
+static enum err ask_owner(const struct key_session *session, const char *name,
+                          struct complaint *complaint)
 {
-	if (options->yes || !isatty(STDIN_FILENO) || has_been_rotated(versions))
-		return ERR_OK;
+	struct shell_word word = shell_word_quote(name);
+	if (!isatty(STDIN_FILENO))
+		return complain(
+			complaint, ERR_REFUSED,
+			"nothing was changed, because the first rotation of \"%s\" in slot %lu "
+			"needs "
+			"your consent: a program that decrypts by this label, such as OpenBao's "
+			"seal, could no longer open its data. If such a program uses the key, run "
+			"`craton key set %s --rotation refuse`. Otherwise add --yes",
+			name, session->slot, word.text);
 
 	fflush(stdout);
-	fprintf(stderr, "This is the first rotation of \"%s\".\n", name);
+	fprintf(stderr, "This is the first rotation of \"%s\" in slot %lu.\n", name, session->slot);
 	by_label_print_risk(stderr);
 	fprintf(stderr,
 	        "If such a program uses the key, run `craton key set %s --rotation refuse`.\n",
-	        shell_word_quote(name).text);
+	        word.text);
 	return prompt_yes("Rotate the key? (yes/no)", complaint);
 }
 
-/* A program may keep running through several rotations, so the version of its data may be older
- * than `previous`. */
-void by_label_advise_revert(const char *name, const struct key_versions *before,
-                            const struct key_version *previous, const struct key_version *result)
+enum err by_label_confirm_rotation(const struct options *options, const struct key_session *session,
+                                   const char *name, const struct key_versions *versions,
+                                   uint64_t period_s, struct complaint *complaint)
 {
-	struct shell_word word = shell_word_quote(name);
-	size_t earlier_count = 0;
-	for (size_t i = 0; i < before->count; i++)
-		earlier_count += has_been_used(&before->list[i]) &&
-		                 before->list[i].handle != result->handle;
+	if (options->yes || !by_label_is_first_rotation(versions))
+		return ERR_OK;
 
-	if (earlier_count == 1 && previous->number <= 1)
-		fprintf(stderr,
-		        "If such a program uses this key, run `craton key revert %s --version "
-		        "%" PRIu32 "` now.\n",
-		        word.text, previous->number);
-	else
-		fprintf(stderr,
-		        "If such a program uses this key, run `craton key revert %s --version N` "
-		        "now. N is the version that had the label when the program encrypted its "
-		        "data; `craton key show %s` lists the versions with their dates.\n",
-		        word.text, word.text);
+	const struct key_version *labelled = version_find_labelled(versions);
+	CK_RV rv = labelled && !period_s ? period_read(session, labelled->handle, &period_s)
+	                                 : CKR_OK;
+	if (rv != CKR_OK)
+		return key_explain(rv, complaint, "the key's period cannot be read");
+
+	return period_s ? ERR_OK : ask_owner(session, name, complaint);
+}
+
+void by_label_advise_revert(const char *name, const struct key_version *previous)
+{
+	fprintf(stderr,
+	        "If such a program uses this key, run `craton key revert %s --version %" PRIu32
+	        "` now.\n",
+	        shell_word_quote(name).text, previous->number);
 }
 
 /* ---- The mark */
@@ -88,13 +101,9 @@ void by_label_advise_revert(const char *name, const struct key_versions *before,
 CK_RV by_label_read_mark(const struct key_session *session, CK_OBJECT_HANDLE version,
                          bool *is_marked)
 {
-	uint8_t stored[KEY_PERIOD_SIZE] = { 0 };
-	uint8_t mark[KEY_PERIOD_SIZE];
-	key_period_encode(KEY_PERIOD_REFUSED, mark);
-
-	CK_ATTRIBUTE attribute = KEY_ATTRIBUTE(CKA_CRATON_ROTATE_AFTER, stored);
-	CK_RV rv = key_slot_read(KEY_SLOT(session), version, &attribute, 1);
-	*is_marked = rv == CKR_OK && memcmp(stored, mark, sizeof mark) == 0;
+	uint64_t period_s;
+	CK_RV rv = period_read(session, version, &period_s);
+	*is_marked = rv == CKR_OK && period_s == KEY_PERIOD_REFUSED;
 	return rv;
 }
 

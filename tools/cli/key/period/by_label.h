@@ -1,8 +1,8 @@
 /* Protects programs that know a key only by its label.
  *
  * A rotation gives the label to a new version. A program that also decrypts by the label then
- * cannot open its earlier data. Craton cannot tell whether a key has such a program. So the
- * commands name the risk, and the operator can mark a key as never to be rotated
+ * cannot open its earlier data. Craton cannot tell whether a key has such a program. So a key's
+ * first rotation needs the owner's consent, and the owner can mark a key as never to be rotated
  * (KEY_PERIOD_REFUSED in common/cryptoki/key/key_period.h). */
 #pragma once
 #include "tools/cli/key/module/session.h"
@@ -16,16 +16,19 @@ enum err by_label_parse_option(const char *text, uint64_t period_s, bool *refuse
 /* Prints which programs a rotation breaks. */
 void by_label_print_risk(FILE *out);
 
-/* Asks on a terminal before the first rotation of the key `name`, unless --yes is given. Returns
- * ERR_REFUSED if the operator declines. */
-enum err by_label_confirm_rotation(const struct options *options, const char *name,
-                                   const struct key_versions *versions,
-                                   struct complaint *complaint);
+/* Returns true unless a rotation has given the label to the version that has it. So the rotation
+ * after `craton key revert` counts as a first one too. */
+bool by_label_is_first_rotation(const struct key_versions *versions);
 
-/* Tells on stderr how to undo the rotation of `name` from `previous` to `result`. `before` has the
- * versions from before the rotation. */
-void by_label_advise_revert(const char *name, const struct key_versions *before,
-                            const struct key_version *previous, const struct key_version *result);
+/* Obtains the owner's consent if this is the first rotation of the key `name`. The consent is
+ * --yes, an answer on the terminal, or a period: the key's own, or the new one in `period_s`.
+ * Returns ERR_REFUSED without it. */
+enum err by_label_confirm_rotation(const struct options *options, const struct key_session *session,
+                                   const char *name, const struct key_versions *versions,
+                                   uint64_t period_s, struct complaint *complaint);
+
+/* Tells on stderr how to undo the first rotation of `name`, whose label `previous` had. */
+void by_label_advise_revert(const char *name, const struct key_version *previous);
 
 /* Sets *is_marked to true if `version` is marked as never to be rotated. */
 CK_RV by_label_read_mark(const struct key_session *session, CK_OBJECT_HANDLE version,

@@ -2,7 +2,6 @@
 #include "common/base/array.h"
 #include "tools/cli/key/create.h"
 #include "tools/cli/key/master_name.h"
-#include "tools/cli/key/period/by_label.h"
 #include "tools/cli/key/period/period.h"
 #include "tools/cli/key/require.h"
 #include <inttypes.h>
@@ -137,13 +136,6 @@ static enum err perform_step(struct due_command *command, const struct key_versi
 		}
 	}
 
-	if (step.action == VERSION_MAKE && !command->task.own) {
-		enum err err = by_label_confirm_rotation(command->task.options, key->name, versions,
-		                                         &key->reason);
-		if (err != ERR_OK)
-			return err;
-	}
-
 	key->has_switched |= step.action == VERSION_SWITCH_ON || step.action == VERSION_SWITCH_OFF;
 	return key_create_perform(&command->task, versions, step, &key->reason);
 }
@@ -165,6 +157,33 @@ static void conclude_key(const struct due_command *command, const struct key_ver
 	}
 }
 
+/* Finds the obstacle to an escrow of the key's next version, and sets the task's choice. An
+ * operator who gives a key's label together with --escrow also tells its recipient, if the key does
+ * not. */
+static enum err plan_escrow(struct due_command *command, const struct key_versions *versions,
+                            enum due_verdict *obstacle, struct due_key *key)
+{
+	struct key_create_task *task = &command->task;
+	const struct key_version *escrowed = due_find_escrowed(versions);
+	task->run.escrow = ESCROW_UNSAID;
+	*obstacle = DUE_NEEDS_ESCROW;
+	if (!escrowed || !task->options->escrow || *command->escrow_fault.text)
+		return ERR_OK;
+
+	enum escrow_match match;
+	CK_RV rv = escrow_compare_recipient(&task->escrow, &task->session, key->name, escrowed,
+	                                    &match);
+	if (match == ESCROW_OTHER_RECIPIENT)
+		*obstacle = DUE_OTHER_RECIPIENT;
+	else if (match == ESCROW_UNKNOWN_RECIPIENT && !task->options->operand)
+		*obstacle = DUE_UNKNOWN_RECIPIENT;
+	else
+		*obstacle = DUE_PROCEED;
+
+	task->run.escrow = ESCROW_WANTED;
+	return key_explain(rv, &key->reason, "the recipient of its escrow cannot be read");
+}
+
 static enum err advance_key(struct due_command *command, struct key_versions *versions,
                             CK_ULONG backup_state, struct due_key *key)
 {
@@ -179,13 +198,14 @@ static enum err advance_key(struct due_command *command, struct key_versions *ve
 	if (key->schedule.is_due && !key->replaced)
 		key->replaced = key->present.handle;
 
-	const struct due_facts facts = {
+	struct due_facts facts = {
 		.is_due = key->schedule.is_due && key->present.handle == key->replaced,
-		.can_write_escrow = task->options->escrow && !*command->escrow_fault.text,
 		.backup_state = backup_state,
 	};
-	bool writes_escrow = facts.can_write_escrow && due_needs_escrow(versions);
-	task->run.escrow = writes_escrow ? ESCROW_WANTED : ESCROW_UNSAID;
+	enum err err = plan_escrow(command, versions, &facts.escrow_obstacle, key);
+	if (err != ERR_OK)
+		return err;
+
 	key_create_annotate(task, versions);
 
 	/* The run's own version needs no proof, since its escrow file was written first. */
@@ -339,6 +359,9 @@ struct due_names {
 		bool has_period;
 	} *list;
 	size_t count;
+
+	/* The number of keys with a period whose label is too long, or no text. */
+	size_t nameless_count;
 };
 
 static int compare_names(const void *first, const void *second)
@@ -358,8 +381,9 @@ static CK_RV add_name(const struct key_slot *slot, CK_OBJECT_HANDLE version, boo
 
 	if (!*name.text && has_period) {
 		fprintf(stderr,
-		        "craton: warning: a key with a period is skipped, because its label is "
-		        "too long or no text; `craton key list` shows it\n");
+		        "craton: a key with a period cannot be rotated: its label is too long or "
+		        "no text; `craton key list` shows it\n");
+		names->nameless_count++;
 		return CKR_OK;
 	}
 
@@ -424,7 +448,8 @@ static enum err process_slot(struct due_command *command, struct complaint *comp
 	if (err == ERR_OK)
 		err = key_explain(list_names(KEY_SLOT(session), &names), complaint,
 		                  "the keys with a period cannot be listed");
-	if (err == ERR_OK && !names.count)
+	command->failed_count += names.nameless_count;
+	if (err == ERR_OK && !names.count && !names.nameless_count)
 		printf("No active key in slot %lu \"%s\" has a period; "
 		       "`craton key set` gives one.\n",
 		       session->slot, session->slot_label);
@@ -442,7 +467,7 @@ static enum err process_slot(struct due_command *command, struct complaint *comp
 static enum err check_options(const struct options *options, struct complaint *complaint)
 {
 	bool ends_escrow = options->escrow && strcmp(options->escrow, "none") == 0;
-	if (options->mechanisms || options->rotate_after || ends_escrow)
+	if (options->mechanisms || options->rotate_after || options->force || ends_escrow)
 		return complain(
 			complaint, ERR_USAGE,
 			"--due keeps each key's mechanisms, period and escrow; to change them, "
@@ -487,13 +512,9 @@ static enum err process_keys(struct due_command *command, const char *name,
 	json_t *entries = json_result_list("keys");
 	enum err err = name ? process_key(command, name, NULL, complaint)
 	                    : process_slot(command, complaint);
-	if (command->rotated_count) {
+	if (command->rotated_count)
 		printf("Back up the cluster next, and then move files to the new version with "
 		       "`craton key rewrap`.\n");
-		by_label_print_risk(stdout);
-		printf("`craton key revert LABEL --version N` gives an earlier version the label "
-		       "back.\n");
-	}
 	fflush(stdout);
 
 	if (err == ERR_OK && command->failed_count)
@@ -501,7 +522,7 @@ static enum err process_keys(struct due_command *command, const char *name,
 		               command->failed_count);
 	else if (err == ERR_OK && *command->escrow_fault.text)
 		err = complain(complaint, ERR_CONFIG, "%s", command->escrow_fault.text);
-	else if (err == ERR_OK && options->strict && command->waiting_count)
+	else if (err == ERR_OK && command->waiting_count)
 		err = complain(complaint, ERR_REFUSED, "keys that are due, but wait: %zu",
 		               command->waiting_count);
 

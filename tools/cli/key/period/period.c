@@ -42,19 +42,28 @@ CK_RV period_read_schedule(const struct key_session *session, CK_OBJECT_HANDLE v
 	return rv;
 }
 
+CK_RV period_read(const struct key_session *session, CK_OBJECT_HANDLE version, uint64_t *period_s)
+{
+	uint8_t stored[KEY_PERIOD_SIZE] = { 0 };
+	CK_ATTRIBUTE attribute = KEY_ATTRIBUTE(CKA_CRATON_ROTATE_AFTER, stored);
+	CK_RV rv = key_slot_read(KEY_SLOT(session), version, &attribute, 1);
+
+	struct cursor cursor = cursor_over(stored, sizeof stored);
+	*period_s = cursor_u64(&cursor);
+	return rv;
+}
+
 /* An equal period is not written again, because any change makes the latest backup outdated. */
 CK_RV period_write(const struct key_session *session, CK_OBJECT_HANDLE version, uint64_t period_s)
 {
-	uint8_t stored[KEY_PERIOD_SIZE] = { 0 };
-	uint8_t wanted[KEY_PERIOD_SIZE];
-	key_period_encode(period_s, wanted);
-
-	CK_ATTRIBUTE attribute = KEY_ATTRIBUTE(CKA_CRATON_ROTATE_AFTER, stored);
-	CK_RV rv = key_slot_read(KEY_SLOT(session), version, &attribute, 1);
-	if (rv != CKR_OK || memcmp(stored, wanted, sizeof wanted) == 0)
+	uint64_t stored_s;
+	CK_RV rv = period_read(session, version, &stored_s);
+	if (rv != CKR_OK || stored_s == period_s)
 		return rv;
 
-	attribute = (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_CRATON_ROTATE_AFTER, wanted);
+	uint8_t wanted[KEY_PERIOD_SIZE];
+	key_period_encode(period_s, wanted);
+	CK_ATTRIBUTE attribute = KEY_ATTRIBUTE(CKA_CRATON_ROTATE_AFTER, wanted);
 	return session->p11->C_SetAttributeValue(session->handle, version, &attribute, 1);
 }
 
@@ -185,6 +194,13 @@ static const struct {
 	[DUE_SHARED_LABEL].verb = "convert",
 	[DUE_NEEDS_ESCROW].text = "it is in escrow, and the new version would not be; "
 				  "give `craton key rotate --due` the option --escrow PUBLIC.pem",
+	[DUE_OTHER_RECIPIENT].text = "it is in escrow for another recipient; with that recipient's "
+				     "file as --escrow, run",
+	[DUE_OTHER_RECIPIENT].verb = "rotate --due",
+	[DUE_UNKNOWN_RECIPIENT].text =
+		"it is in escrow, but neither the key nor a file in the folder tells for which "
+		"recipient; once, with the file of its own recipient as --escrow, run",
+	[DUE_UNKNOWN_RECIPIENT].verb = "rotate --due",
 	[DUE_EXHAUSTED].text =
 		"it has the highest version that there can be; create a key with another label",
 };
@@ -213,6 +229,6 @@ void period_warn_of_obstacle(const char *name, const struct key_versions *versio
 		        reason.text);
 	}
 
-	if (due_needs_escrow(versions))
+	if (due_find_escrowed(versions))
 		fprintf(stderr, "craton: \"%s\" is in escrow, so its timer needs --escrow\n", name);
 }

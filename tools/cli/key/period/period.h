@@ -9,6 +9,9 @@
 /* Parses the value of --rotate-after. "never" gives 0. Returns ERR_CONFIG for a wrong text. */
 enum err period_parse(const char *text, uint64_t *period_s, struct complaint *complaint);
 
+/* Reads the period that one version stores. It is 0 if there is none, or KEY_PERIOD_REFUSED. */
+CK_RV period_read(const struct key_session *session, CK_OBJECT_HANDLE version, uint64_t *period_s);
+
 /* Stores `period_s` in one version, unless it has that value already. */
 CK_RV period_write(const struct key_session *session, CK_OBJECT_HANDLE version, uint64_t period_s);
 

@@ -1,10 +1,12 @@
 #include "tools/cli/key/period/plan.h"
 
-bool due_needs_escrow(const struct key_versions *versions)
+const struct key_version *due_find_escrowed(const struct key_versions *versions)
 {
 	const struct key_version *present = version_find_newest(versions);
 	const struct key_version *top = version_find_top(versions);
-	return (present && present->is_escrowed) || (top && top->is_escrowed);
+	if (top && top->is_escrowed)
+		return top;
+	return present && present->is_escrowed ? present : nullptr;
 }
 
 enum due_verdict due_find_obstacle(const struct key_versions *versions,
@@ -83,8 +85,8 @@ enum due_verdict due_next(const struct key_versions *versions, const struct due_
 		return DUE_SETTLED;
 
 	enum due_verdict verdict = due_find_obstacle(versions, present);
-	if (verdict == DUE_PROCEED && due_needs_escrow(versions) && !facts->can_write_escrow)
-		verdict = DUE_NEEDS_ESCROW;
+	if (verdict == DUE_PROCEED && due_find_escrowed(versions))
+		verdict = facts->escrow_obstacle;
 	if (verdict == DUE_PROCEED)
 		verdict = judge_backup(facts->backup_state);
 	if (verdict == DUE_PROCEED)

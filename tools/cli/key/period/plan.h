@@ -34,6 +34,11 @@ enum due_verdict {
 	DUE_SHARED_LABEL,
 
 	DUE_NEEDS_ESCROW,
+
+	/* The key is in escrow for another recipient than the run's, or does not tell for which. */
+	DUE_OTHER_RECIPIENT,
+	DUE_UNKNOWN_RECIPIENT,
+
 	DUE_EXHAUSTED,
 };
 
@@ -42,14 +47,15 @@ struct due_facts {
 	/* True if a node has judged it due, and it is the version that this run has begun with. */
 	bool is_due;
 
-	bool can_write_escrow;
+	/* The obstacle to writing an escrow file for this key, or DUE_PROCEED. */
+	enum due_verdict escrow_obstacle;
 
 	/* A CK_CRATON_BACKUP_* value. */
 	CK_ULONG backup_state;
 };
 
-/* Returns true if the key's next version needs an escrow file. */
-bool due_needs_escrow(const struct key_versions *versions);
+/* Returns the version whose escrow the next version continues, or NULL if that needs none. */
+const struct key_version *due_find_escrowed(const struct key_versions *versions);
 
 /* Returns the obstacle that keeps every unattended run from replacing `present`, or DUE_PROCEED. */
 enum due_verdict due_find_obstacle(const struct key_versions *versions,

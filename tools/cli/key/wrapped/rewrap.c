@@ -1,5 +1,5 @@
-/* craton key rewrap. While the latest backup lacks the newest version, FILE.earlier keeps an
- * envelope that this backup opens (tools/keys/master.h). */
+/* craton key rewrap. FILE.earlier keeps an envelope that earlier backups open, until its version is
+ * destroyed (tools/keys/master.h). */
 #include "common/base/text/json_output.h"
 #include "tools/cli/key/wrapped/locked_file.h"
 #include "tools/cli/key/wrapped/wrap_cipher.h"
@@ -44,6 +44,13 @@ static enum err prepare_text(struct rewrapping *job, struct complaint *complaint
 	return err;
 }
 
+/* A list that has grown, such as MariaDB's data keys, still has all of its earlier content. */
+static bool begins_with(const struct secret *whole, const struct secret *start)
+{
+	return start && start->size <= whole->size &&
+	       secret_equal(whole->data, start->size, start->data, start->size);
+}
+
 /* Only a failure of the cluster is an error. */
 static enum err examine_earlier(struct rewrapping *job, struct complaint *complaint)
 {
@@ -60,7 +67,9 @@ static enum err examine_earlier(struct rewrapping *job, struct complaint *compla
 	              : ERR_OK;
 	job->facts.opens = result.plain && secret_equal(result.plain->data, result.plain->size,
 	                                                job->old.plain->data, job->old.plain->size);
-	job->is_earlier_different = !job->facts.opens && !result.lacks_key;
+	job->facts.is_destroyed = result.lacks_key && err == ERR_NOT_FOUND;
+	job->is_earlier_different = job->facts.exists && !result.lacks_key &&
+	                            !begins_with(job->old.plain, result.plain);
 	secret_destroy(result.plain);
 	wrapped_file_finish(&earlier);
 	buf_finish(&text);
@@ -70,8 +79,8 @@ static enum err examine_earlier(struct rewrapping *job, struct complaint *compla
 static enum err gather_facts(struct rewrapping *job, struct complaint *complaint)
 {
 	job->facts.is_replaced = job->new_text != NULL;
-	CK_RV rv = key_slot_get_backup_state(KEY_SLOT(job->session), job->newest.handle,
-	                                     &job->facts.newest);
+	CK_RV rv = key_slot_get_second_backup_state(KEY_SLOT(job->session), job->newest.handle,
+	                                            &job->facts.newest_in_second);
 	if (rv == CKR_OK)
 		rv = key_slot_get_backup_state(KEY_SLOT(job->session), job->old.key,
 		                               &job->facts.present);
@@ -84,11 +93,12 @@ static enum err gather_facts(struct rewrapping *job, struct complaint *complaint
 
 static enum err save_earlier(struct rewrapping *job, struct complaint *complaint)
 {
-	if (job->is_earlier_foreign)
+	if (job->is_earlier_foreign || job->is_earlier_different)
 		return complain(complaint, ERR_REFUSED,
-		                "it is unchanged, because %s cannot take its earlier envelope; "
-		                "move that file away, or run `craton backup save` first",
+		                "it is unchanged, because its earlier envelope would replace %s, "
+		                "which has other content; move that file away",
 		                job->earlier_name);
+
 	enum err err = locked_file_write(&job->file, job->earlier_name,
 	                                 (struct bytes){ job->old_text.data, job->old_text.size },
 	                                 complaint);
@@ -110,14 +120,12 @@ static enum err write_files(struct rewrapping *job, struct complaint *complaint)
 		                        complaint);
 	if (err != ERR_OK || action != EARLIER_REMOVE)
 		return err;
-	if (job->is_earlier_different)
-		fprintf(stderr,
-		        "craton: %s/%s stays, because it has another secret than its file\n",
-		        job->file.folder_path, job->earlier_name);
-	else if (unlinkat(job->file.folder, job->earlier_name, 0) != 0)
+
+	if (unlinkat(job->file.folder, job->earlier_name, 0) == 0)
+		job->facts.exists = false;
+	else
 		fprintf(stderr, "craton: warning: %s/%s cannot be removed: %s\n",
 		        job->file.folder_path, job->earlier_name, strerror(errno));
-	job->facts.exists = false;
 	return ERR_OK;
 }
 
@@ -190,11 +198,10 @@ static enum err rewrap_files(const struct key_session *session, const char *name
 		json_print(document);
 	else
 		json_decref(document);
-	fflush(stdout);
 	if (earlier_count && !options->json)
-		fprintf(stderr, "craton: no backup is known to have the newest version, so "
-		                "FILE" EARLIER_SUFFIX " keeps what a restored cluster can open; "
-		                "run `craton backup save`, then this command again\n");
+		printf("Keep FILE" EARLIER_SUFFIX " with each file. It opens after the restore of "
+		       "a backup that lacks the newest version.\n");
+	fflush(stdout);
 	if (failures)
 		return complain(complaint, ERR_REFUSED,
 		                "%zu of %zu files failed; keep the earlier versions of \"%s\"",

@@ -102,8 +102,6 @@ static enum err wrap_input(const struct options *options, const struct secret *p
 	if (err == ERR_OK)
 		warn_of_missing_backup(&session, &version);
 	key_session_close(&session);
-	if (err == ERR_OK && !plain->size)
-		fprintf(stderr, "craton: warning: standard input was empty\n");
 	if (line && options->json) {
 		json_put_text(json_result(), "label", label.data);
 		json_put_unsigned(json_result(), "version", version.number);
@@ -119,6 +117,10 @@ COMMAND(key_wrap_run)(const struct options *options, struct complaint *complaint
 {
 	struct secret *plain = NULL;
 	enum err err = read_input(WRAPPED_PLAIN_SIZE_MAX, &plain, complaint);
+	if (err == ERR_OK && plain && !plain->size && !options->force)
+		err = complain(complaint, ERR_REFUSED,
+		               "standard input is empty, so nothing was wrapped; check the command "
+		               "that makes the secret, or give --force for an empty one");
 	if (err == ERR_OK)
 		err = wrap_input(options, plain, complaint);
 	secret_destroy(plain);
