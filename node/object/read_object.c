@@ -5,6 +5,7 @@
 #include "node/object/object.h"
 #include "node/object/period.h"
 #include "node/object/secret_read.h"
+#include "node/object/session_copy.h"
 #include "store/object/history.h"
 #include "common/cryptoki/key/kmip_head.h"
 #include "tools/keys/interface.h"
@@ -199,6 +200,17 @@ static CK_RV answer_values(struct context *context, const Craton__Object *object
 	return CKR_OK;
 }
 
+/* The stored flags of a session copy stay as they are, because its source may be put back into
+ * use. */
+static void show_retirement(Craton__GetAttributesReply *body)
+{
+	for (size_t i = 0; i < body->n_list; i++) {
+		Craton__AttributeAnswer *answer = body->list[i];
+		if (retirement_clears(answer->type) && answer->value.len)
+			answer->value.data[0] = CK_FALSE;
+	}
+}
+
 CK_RV answer_get_attributes(struct context *context)
 {
 	const Craton__GetAttributes *asked = context->request->get_attributes;
@@ -213,6 +225,8 @@ CK_RV answer_get_attributes(struct context *context)
 
 	Craton__GetAttributesReply *body = REPLY_BODY(context->reply, ATTRIBUTES, attributes);
 	rv = body ? answer_values(context, found.object, body) : CKR_HOST_MEMORY;
+	if (rv == CKR_OK && found.is_source_retired)
+		show_retirement(body);
 	if (rv == CKR_OK && asked->wants_in_backup && !found.is_carried) {
 		struct backup_states states;
 		rv = read_backup_states(context, found.object, &states);

@@ -374,6 +374,11 @@ static enum err visit_destroyed(void *context, const Craton__Destroyed *destroye
 		entry->place = destroyed->number;
 		entry->destroyed_ms = destroyed->destroyed_ms;
 		entry->expires_ms = destroyed->expires_ms;
+
+		char *used_by = strdup(destroyed->used_by);
+		if (!used_by)
+			return ERR_NO_MEMORY;
+		entry->used_by = used_by;
 	}
 
 	inventory->page->after = destroyed->number;
