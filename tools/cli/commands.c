@@ -472,7 +472,8 @@ const struct option_text command_option_texts[] = {
 	    "only gets a warning.") \
 	ROW(member_remove_run, CURRENT_VIEW, "member remove", "NAME", "conf keep-certificate yes", \
 	    "remove a member permanently, whether it runs or not", \
-	    "Asks for confirmation on the terminal. Its host may join again as a new member.") \
+	    "Asks for confirmation on the terminal, and revokes the member's certificates. Its " \
+	    "host may join again as a new member, with a new key.") \
 	ROW(member_set_run, CURRENT_VIEW, "member set", "NODE DUTY", "conf yes", \
 	    "make NODE active, standby or draining", \
 	    "active      serves\n" \

@@ -12,6 +12,7 @@ runs = {
   'join-code': {},
   'join-kills': { 'in': ['integration'] },
   'join-pki': { 'in': ['integration'] },
+  'local-so-pin': { 'in': ['integration'] },
   'service': { 'env': plain_env },
   'setup': {},
   'state-volume': { 'in': ['integration'] },

@@ -42,14 +42,23 @@ static bool has_local_pin(const char *node)
 	return access(locate_local_pin(node).text, R_OK) == 0;
 }
 
+static bool find_local_socket(const char *node, struct address *out)
+{
+	char name[PATH_MAX];
+	struct path folder = path_format(SYSTEM_FOLDER "/%s", node);
+	struct path settings = path_join(folder.text, "cratond.conf");
+	if (!config_find(settings.text, "listen", "unix", name, sizeof name))
+		return false;
+
+	struct path socket = *name == '/' ? path_format("%s", name) : path_join(folder.text, name);
+	return address_parse(out, path_format("unix:%s", socket.text).text, nullptr) == ERR_OK;
+}
+
 /* This host may have a node of the same name in another cluster, or the files of a former node. */
 static bool runs_on_this_host(const struct admin *admin, const char *node)
 {
-	char socket[PATH_MAX];
 	struct address address;
-	struct path settings = path_format(SYSTEM_FOLDER "/%s/cratond.conf", node);
-	if (!config_find(settings.text, "listen", "unix", socket, sizeof socket) ||
-	    address_parse(&address, path_format("unix:%s", socket).text, nullptr) != ERR_OK)
+	if (!find_local_socket(node, &address))
 		return false;
 
 	Craton__Reply *reply = nullptr;
