@@ -35,6 +35,7 @@ def read_with_tool(world, label, **how):
 def check_other_objects(world, server):
     path = f"{world.folder}/planted"
     write(path, "p" * 32)
+    world.admin("slot", "set", "craton", "--require-login", "no")
     run_tool(world, "--keygen", "--key-type", "AES:32", "--label", "shared", "--id", "01", "--private", "--extractable")
     run_tool(world, "--write-object", path, "--type", "data", "--label", "shared", "--private")
     run_tool(world, "--write-object", path, "--type", "data", "--label", "shared", is_logged_in=False)
