@@ -15,7 +15,7 @@ await_due() { until_true "$1 is due" has_field "$1" '"rotation_due":true'; }
 expect_versions() { # expect_versions LABEL NUMBER:STATE...
 	local found
 	key list
-	found=$(awk -v label="$1" '$2 == label { print $5 ":" $6 }' out | sort | xargs)
+	found=$(awk -v label="$1" '$2 == label && $6 != "destroyed" { print $5 ":" $6 }' out | sort | xargs)
 	[ "$found" = "${*:2}" ] || fail "$1 has the versions $found, not ${*:2}"
 }
 
