@@ -72,6 +72,14 @@ struct sponsor_wrap_message {
 	struct complaint complaint;
 };
 
+/* Returns ERR_BUSY for an error that may be transient, and ERR_CONFIG for any other. */
+static enum err classify_error(enum err err)
+{
+	bool may_pass = err == ERR_BUSY || err == ERR_TOKEN || err == ERR_CLOSED ||
+	                err == ERR_TIMEOUT;
+	return err == ERR_OK ? ERR_OK : may_pass ? ERR_BUSY : ERR_CONFIG;
+}
+
 /* Logs in with the administrator's PIN as a separate step, so that the failure of another step is
  * not taken for a wrong PIN (node/config/so_pin_guard.h). A token may report a wrong PIN with any
  * code, so every failed login leaves the guard set. The exception is ERR_BUSY, which means that the
@@ -83,7 +91,11 @@ static enum err try_given_pin(const struct token_config *token, const struct sec
 	if (ceremony_begin(token, so_pin, &ceremony, complaint) != ERR_OK)
 		return ERR_BUSY;
 
-	enum err err = so_pin_guard_set(state_folder, complaint);
+	/* The node's own PIN goes first, so that a token which fails at every login sets no guard.
+	 */
+	enum err err = so_pin ? classify_error(ceremony_be_user(&ceremony, complaint)) : ERR_OK;
+	if (err == ERR_OK)
+		err = so_pin_guard_set(state_folder, complaint);
 	if (err == ERR_OK) {
 		err = ceremony_be_maker(&ceremony, complaint);
 		bool may_be_wrong = err != ERR_OK && err != ERR_BUSY;
@@ -107,9 +119,7 @@ static enum err use_token(const struct token_config *token, const struct secret 
 
 	enum err err = request ? wrap_keys(token, so_pin, request, wrapped, complaint)
 	                       : domain_verify_pins(token, so_pin, complaint);
-	bool may_pass = err == ERR_BUSY || err == ERR_TOKEN || err == ERR_CLOSED ||
-	                err == ERR_TIMEOUT;
-	return err == ERR_OK ? ERR_OK : may_pass ? ERR_BUSY : ERR_CONFIG;
+	return classify_error(err);
 }
 
 static enum err serve_job(struct cursor job, struct buf *wrapped,

@@ -1,7 +1,7 @@
 # `cratond standalone`. ../meson.build explains the tables.
 needs = {
   'standalone': [teller_program, fault_token],
-  'standalone-cases': [teller_program, fault_token],
+  'standalone-cases': [teller_program, fault_token, standin_token],
   'standalone-lost-key': fault_token,
   'standalone-new-keys': [teller_program, fault_token],
 }

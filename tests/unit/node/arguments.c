@@ -55,10 +55,10 @@ static void harmless_option_of_another_command_causes_a_warning(void)
 {
 	CHECK_LINE("domain create --yes", "warned");
 	CU_ASSERT_STRING_EQUAL(
-		messages, "cratond: warning: --yes is an option of init, found, offer, withdraw, "
-			  "recover, restore, extract, domain replace and domain retire, not of "
-	                  "this command; it is "
-			  "ignored\n");
+		messages,
+		"cratond: warning: --yes is an option of init, standalone, found, offer, withdraw, "
+		"recover, restore, extract, domain replace and domain retire, not of this command; "
+		"it is ignored\n");
 	CHECK_LINE("restore backup --so-pin-file so --level user", "warned");
 	CHECK_LINE("domain admit --json", "warned");
 	CHECK_LINE("domain admit --level user", "warned");
