@@ -160,8 +160,11 @@ class Commands:
 
     def rotate_due(self, key, present):
         """Returns the successor of the version `present`, or None if the command has made none."""
-        with self.record("due", key, PATIENT, "key", "rotate", key, "--due", "--json") as (event, output):
-            if event["status"] == 0 and (row := json.loads(output)["keys"][0])["result"] == "rotated":
+        with self.record("due", key, PATIENT, "key", "rotate", key, "--due", "--json", may_fail=True) as (event, output):
+            row = json.loads(output).get("keys", [{}])[0]
+            if event["status"] == 1 and row.get("result") != "waiting":
+                raise Trouble(f"craton key rotate {key} --due has failed: {event['said']}")
+            if row.get("result") == "rotated":
                 event.update(op="rotate", version=row["id"], in_backup=False, due_version=present)
         return event.get("version")
 

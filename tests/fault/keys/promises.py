@@ -280,12 +280,12 @@ def check_unwrapping(era):
 # ---- numbers and labels, within one era
 
 def check_numbers(era):
-    """Simultaneous rotations may make several pending versions with one number, of which one is switched on."""
+    """Simultaneous rotations may make several pending versions with one number, of which one is switched on, and the others are destroyed."""
     owners, reported = {}, set()
     for event in era:
         for report in list_reports(event):
             version = report["version"]
-            first = version if report.get("state") == "pending" else owners.setdefault((report["key"], number_of(version)), version)
+            first = version if report.get("state") in ("pending", "destroyed") else owners.setdefault((report["key"], number_of(version)), version)
             if first != version and version not in reported:
                 reported.add(version)
                 yield Violation(NUMBER_REUSED, f"{first} and {version} are both version {number_of(version)} of {report['key']}", event)
