@@ -14,6 +14,7 @@ static struct arrivals {
 	int64_t a_ms, b_ms, new_ms;
 } arrivals;
 
+static bool has_closed_folder, has_peer = true;
 static int64_t now_ms, request_ms;
 static int64_t node_stops_ms = NEVER, peer_is_lost_ms = NEVER;
 
@@ -63,7 +64,7 @@ enum err __wrap_local_call_run(struct local_call *local, const Craton__Request *
 	Craton__Status status = CRATON__STATUS__INIT;
 	status.in_contact = true;
 	status.peers = (Craton__PeerStatus *[]){ &peer };
-	status.n_peers = 1;
+	status.n_peers = has_peer ? 1 : 0;
 
 	Craton__Reply reply = CRATON__REPLY__INIT;
 	reply.body_case = CRATON__REPLY__BODY_STATUS;
@@ -86,7 +87,9 @@ size_t __wrap_old_states_warn(const struct node_config *config, struct buf *line
 __typeof__(host_visit_states) __wrap_host_visit_states;
 void __wrap_host_visit_states(const struct node_config *own, const struct host_visitor *visitor)
 {
-	(void)own, (void)visitor;
+	(void)own;
+	if (has_closed_folder)
+		visitor->visit_unreadable(visitor->context, "web/cratond.conf");
 }
 
 /* Returns the report that the command goes on with, or 0 if it knows that it has no new one. */
@@ -203,6 +206,16 @@ static void domain_must_be_named_while_the_node_is_stopped(void)
 	node_stops_ms = NEVER;
 }
 
+static void closed_folder_of_a_client_does_not_stop_the_retirement(void)
+{
+	has_closed_folder = true;
+	has_peer = false;
+	struct complaint objection = review_retirement((struct arrivals){ 0, 0, 0 }, false);
+	CU_ASSERT_STRING_EQUAL(objection.text, "");
+	has_closed_folder = false;
+	has_peer = true;
+}
+
 TESTS("commands: late reports", SAY(report_on_its_way_does_not_count_as_new),
       SAY(first_report_of_a_new_peer_is_awaited), SAY(wait_for_a_silent_peer_fails),
       SAY(last_status_stays_if_the_node_stops),
@@ -211,4 +224,5 @@ TESTS("commands: late reports", SAY(report_on_its_way_does_not_count_as_new),
       SAY(retirement_is_refused_while_a_connected_peer_is_silent),
       SAY(domain_must_be_named_if_a_report_lacks_the_count),
       SAY(domain_must_be_named_while_a_peer_is_stopped),
-      SAY(domain_must_be_named_while_the_node_is_stopped))
+      SAY(domain_must_be_named_while_the_node_is_stopped),
+      SAY(closed_folder_of_a_client_does_not_stop_the_retirement))

@@ -73,9 +73,11 @@ static void object_to_state(const struct review_task *task, const char *folder, 
 	                                  folder));
 }
 
+/* This is no reason to refuse, because the folders of clients and lost+found are closed to the
+ * node's user too. */
 static void note_unreadable(void *task, const char *path)
 {
-	raise_doubt(task, path_format("%s, which cannot be read", path));
+	note_unchecked(task, path_format("%s, which cannot be read", path));
 }
 
 /* The lock keeps the state's node from starting while the comparison writes to the folder. */
@@ -130,6 +132,8 @@ static void examine_state(void *context, const struct host_state *state)
 
 	if (domain_history_read(state->folder, &found, &ignored) == ERR_OK)
 		judge_state(task, state, &found);
+	else if (path_exists(path_join(state->folder, "directory.db")))
+		raise_doubt(task, path_format("the state %s, which cannot be read", state->folder));
 	else
 		note_unreadable(context, state->folder);
 	former_domains_finish(&found.formers);
