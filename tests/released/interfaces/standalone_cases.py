@@ -1,4 +1,5 @@
 """Cases of `cratond standalone`. cluster_cases.py has the conventions."""
+import os
 import shutil
 
 from host_cases import SO_PIN, call_token, make_token
@@ -32,6 +33,8 @@ def run_existing_keys(w):
     w.succeed(f"{server} {HSMS} {name_token('vendor')} --keys pkcs11:object=root-ca --slot web --user root --resident-check-interval 30s "
               "--allow {here}/vendor/tokens --allow-usb 1050:0030")
     w.succeed(server, "nothing is missing")
+    w.write("other.pin", "another-pin")
+    w.succeed("cratond standalone --dir existing --slot-pin-file other.pin", "not the slot's PIN")
     w.succeed(server + " --stop")
 
 
@@ -48,7 +51,15 @@ def run_new_keys(w):
 
     shutil.rmtree(w.folder + "/fresh")
     w.succeed(f"{new_keys} {name_token('first')} --restore")
-    w.prepare(server + " --stop")
+
+    os.rename(w.folder + "/safe", w.folder + "/unmounted")
+    w.prepare(server + " --stop --force")
+    os.rename(w.folder + "/unmounted", w.folder + "/safe")
+    w.succeed("cratond standalone --dir fresh --stop", "no last backup")
+
+    shutil.rmtree(w.folder + "/fresh")
+    w.succeed(f"{new_keys} {name_token('second')} --restore".replace(" --json", ""), "only the spare token")
+    w.start(server + " --stop --force").wait()
 
 
 def run_trial(w):
