@@ -153,8 +153,8 @@ static enum err offer_uri(struct standalone *server, const char *uri, struct off
 		return ERR_OK;
 	if (result->has_trouble)
 		return complain(&server->complaint, ERR_TOKEN,
-		                "--keys '%s': no working HSM has such a key; see `craton status`",
-		                uri);
+		                "--keys '%s': no working HSM has such a key; see `craton status%s`",
+		                uri, standalone_format_conf(server).text);
 	return complain(&server->complaint, ERR_CONFIG,
 	                "--keys '%s' matches no usable private or secret key in the HSMs. Compare "
 	                "it with the labels and ids that `pkcs11-tool --module FILE --login "
@@ -352,10 +352,12 @@ static enum err attach_common_keys(struct standalone *server, const json_t *keys
 	                "a key that only one HSM has, or whose label means different keys, was not "
 	                "attached. Correct the HSMs as said above, or leave the key out of --keys, "
 	                "and repeat this command. To use the key all the same, offer it with "
-	                "`cratond -c FILE offer URI --slot %s`, and run `craton key attach LABEL "
-	                "--slot %s`",
+	                "`cratond -c %s/NODE/cratond.conf offer URI --slot %s`, and run `craton "
+	                "key attach LABEL --slot %s%s`",
+	                shell_word_quote(server->folder.text).text,
 	                shell_word_quote(server->slot_label.text).text,
-	                shell_word_quote(server->slot_label.text).text);
+	                shell_word_quote(server->slot_label.text).text,
+	                standalone_format_conf(server).text);
 }
 
 static enum err attach_offered_keys(struct standalone *server, struct offer_results *results)

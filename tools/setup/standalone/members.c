@@ -290,7 +290,8 @@ enum err standalone_find_sponsor(struct standalone *server, const struct standal
 	if (!node) {
 		complaint_set(&server->complaint,
 		              "no node has both a working token and contact with a majority; see "
-		              "`craton status`");
+		              "`craton status%s`",
+		              standalone_format_conf(server).text);
 		return ERR_CLOSED;
 	}
 

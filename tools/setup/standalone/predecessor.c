@@ -98,16 +98,28 @@ enum err standalone_check_predecessor(struct standalone *server)
 
 /* ---- After the restore */
 
-enum err standalone_await_predecessor(struct standalone *server)
+static void await_notice(const struct standalone *server)
 {
 	deadline_ms deadline = server->node_started_ms + NOTICE_MS;
-	if (!server->options->is_restore || !server->is_changed || deadline_passed(deadline))
-		return ERR_OK;
+	if (deadline_passed(deadline))
+		return;
 
-	fprintf(stderr,
-	        "The slot serves. Giving the old server time to notice the restore, in case "
-	        "it still runs.\n");
+	fprintf(stderr, "The slot serves. Giving the old server time to notice the restore, in "
+	                "case it still runs.\n");
 	while (!deadline_passed(deadline))
 		poll(nullptr, 0, POLL_MS);
+}
+
+enum err standalone_await_predecessor(struct standalone *server)
+{
+	if (!server->options->is_restore || !server->is_changed)
+		return ERR_OK;
+
+	await_notice(server);
+	fprintf(stderr,
+	        "Keys that the old server has made after the restored backup are only on that "
+	        "server.\n"
+	        "If it can still run, --stop there saves them in a backup. To get them back, see "
+	        "\"Restored beside a living cluster\" in recovery.md.\n");
 	return ERR_OK;
 }

@@ -138,11 +138,12 @@ enum err standalone_check_replacement(struct standalone *server)
 	enum node_health health = node->is_lost ? HEALTH_BROKEN
 	                                        : standalone_await_health(server, node);
 	if (health == HEALTH_UNKNOWN && !server->options->is_force)
-		return complain(&server->complaint, ERR_CONFIG,
-		                "node %s runs, but does not answer or has no contact with a "
-		                "majority, and nothing was changed; see `craton status`. To go on "
-		                "all the same, add --force",
-		                node->setup.name);
+		return complain(
+			&server->complaint, ERR_CONFIG,
+			"node %s runs, but does not answer or has no contact with a "
+			"majority, and nothing was changed; see `craton status%s`. To go on "
+			"all the same, add --force",
+			node->setup.name, standalone_format_conf(server).text);
 
 	server->needs_new_state = health == HEALTH_BROKEN && !node->is_lost;
 	if (!server->token_count)

@@ -37,7 +37,7 @@ static enum err check_abandoned(void *context, const char *file)
 
 	return complain(&server->complaint, ERR_CONFIG,
 	                "the server that has written %s still runs, and nothing was changed. Stop "
-	                "it with `cratond standalone --stop`. If it is dead, copy its backups "
+	                "that server with --stop. If it is dead, copy its backups "
 	                "into a new folder, and name that with "
 	                "--backup",
 	                file);

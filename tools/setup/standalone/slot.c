@@ -89,8 +89,8 @@ enum err standalone_check_cluster(struct standalone *server)
 	if (slot && given && strcmp(given, label) != 0)
 		err = complain(&server->complaint, ERR_CONFIG,
 		               "this server's slot is \"%s\", and nothing was changed; leave out "
-		               "--slot. `craton slot create` makes further slots",
-		               label);
+		               "--slot. `craton slot create%s` makes further slots",
+		               label, standalone_format_conf(server).text);
 
 	json_decref(slot);
 	return err;
@@ -193,12 +193,13 @@ static enum err refuse_missing_slot(struct standalone *server)
 	if (server->record.slot)
 		return complain(
 			&server->complaint, ERR_CONFIG,
-			"the server's slot was removed; `craton slot undelete %lld` brings it "
+			"the server's slot was removed; `craton slot undelete %lld%s` brings it "
 			"back",
-			(long long)server->record.slot);
+			(long long)server->record.slot, standalone_format_conf(server).text);
 	return complain(&server->complaint, ERR_CONFIG,
 	                "it is not clear which slot the applications use; name one of those in "
-	                "`craton slot list` with --slot");
+	                "`craton slot list%s` with --slot",
+	                standalone_format_conf(server).text);
 }
 
 enum err standalone_set_up_slot(struct standalone *server)

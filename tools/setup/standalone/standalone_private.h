@@ -203,6 +203,10 @@ const json_t *standalone_find_member(const json_t *status, const struct standalo
 /* Returns `cratond standalone`, with --dir if the server needs that, for advice. */
 struct path standalone_format_command(const struct standalone *server);
 
+/* Returns the option by which an advised command of `craton` reaches this server, after a blank. It
+ * is empty for a server without --dir. */
+struct path standalone_format_conf(const struct standalone *server);
+
 /* Returns the name under which the cluster knows the spare token with this mark. */
 struct path standalone_name_spare(const char *mark);
 

@@ -344,6 +344,15 @@ struct path standalone_format_command(const struct standalone *server)
 	                   shell_word_quote(server->folder.text).text);
 }
 
+struct path standalone_format_conf(const struct standalone *server)
+{
+	if (server->is_system)
+		return (struct path){ "" };
+
+	struct path file = path_join(server->authority.text, "admin.conf");
+	return path_format(" -c %s", shell_word_quote(file.text).text);
+}
+
 void standalone_init_admin(const struct standalone *server, struct subcommand *command,
                            const char *title)
 {

@@ -53,7 +53,8 @@ static enum err read_tokens(struct standalone *server)
 		                "no --spare");
 	if (options->spare && (server->common->is_softhsm || server->record.is_softhsm))
 		return complain(&server->complaint, ERR_CONFIG,
-		                "--softhsm creates no spare token; use `craton spare create`");
+		                "--softhsm creates no spare token; use `craton spare create%s`",
+		                standalone_format_conf(server).text);
 
 	enum err err = ERR_OK;
 	server->token_count = count + (options->spare != NULL);

@@ -142,9 +142,9 @@ static struct complaint find_node_problem(const struct trial *trial,
 		complaint_set(
 			&problem,
 			"it has not joined the cluster again. Correct the cause above, and repeat "
-			"this command. To give it up, run `craton member remove %s`, and move %s "
+			"this command. To give it up, run `craton member remove %s%s`, and move %s "
 			"away",
-			setup->name, setup->folder.text);
+			setup->name, standalone_format_conf(server).text, setup->folder.text);
 		return problem;
 	}
 
@@ -175,11 +175,13 @@ static struct complaint find_problem(const struct trial *trial, const struct sta
 			subcommand_find_item(searched, "name", node->setup.name), "trouble");
 
 	if (!json_is_true(json_object_get(member, "reachable")))
-		complaint_set(&problem, "its node does not answer; see `craton status`");
+		complaint_set(&problem, "its node does not answer; see `craton status%s`",
+		              standalone_format_conf(trial->server).text);
 	else if (*trouble)
 		complaint_set(&problem, "%s", trouble);
 	else if (strcmp(state, "serving") != 0)
-		complaint_set(&problem, "its node's state is \"%s\"; see `craton status`", state);
+		complaint_set(&problem, "its node's state is \"%s\"; see `craton status%s`", state,
+		              standalone_format_conf(trial->server).text);
 	return problem;
 }
 
@@ -372,8 +374,9 @@ static enum err try_claimed_pin(struct trial *trial)
 			complain(&trial->complaint, ERR_CONFIG,
 		                 "the slot keeps its PIN, and that of --slot-pin-file does not "
 		                 "log in: %s. Leave the option out, or change the PIN with "
-		                 "`craton slot pin %lld`",
-		                 subcommand_get_text(pin, "text"), (long long)server->record.slot);
+		                 "`craton slot pin %lld%s`",
+		                 subcommand_get_text(pin, "text"), (long long)server->record.slot,
+		                 standalone_format_conf(server).text);
 
 	subcommand_release(&doctor);
 	return err;
@@ -446,16 +449,18 @@ static enum err print_findings(struct standalone *server)
 	enum err err = subcommand_query(&checkup, "checks", &server->complaint);
 
 	const json_t *checks = json_object_get(checkup.result, "checks");
-	const char *heading = "\n`craton checkup` has the remedies for these findings:\n";
+	struct path heading =
+		path_format("\n`craton checkup%s` has the remedies for these findings:\n",
+	                    standalone_format_conf(server).text);
 	for (size_t i = 0; i < json_array_size(checks); i++) {
 		const json_t *check = json_array_get(checks, i);
 		const char *level = subcommand_get_text(check, "level");
 		if (strcmp(level, "ok") == 0)
 			continue;
 
-		fputs(heading, stdout);
+		fputs(heading.text, stdout);
 		printf("  %s: %s\n", level, subcommand_get_text(check, "text"));
-		heading = "";
+		*heading.text = '\0';
 	}
 
 	json_put_bool(json_result(), "ready",
@@ -528,8 +533,9 @@ static enum err run_trial(struct trial *trial)
 		try_node(trial, &server->nodes[i]);
 
 	if (*server->record.spare.text)
-		printf("Spare:    %s, whose last check `craton checkup` shows\n",
-		       uri_redact(server->record.spare.text).text);
+		printf("Spare:    %s, whose last check `craton checkup%s` shows\n",
+		       uri_redact(server->record.spare.text).text,
+		       standalone_format_conf(server).text);
 
 	try_changes(trial);
 	try_backups(trial);

@@ -11,13 +11,6 @@ static bool is_own_admin(const struct standalone *server, const char *name)
 
 static void print_renewal(const struct standalone *server, const char *approver, const char *name)
 {
-	struct path option = { "" };
-	if (!server->is_system)
-		option = path_format(
-			" --conf %s",
-			shell_word_quote(path_join(server->authority.text, "admin.conf").text)
-				.text);
-
 	fprintf(stderr, "The approver %s first needs a new certificate for the same key:\n",
 	        approver);
 	fprintf(stderr,
@@ -26,7 +19,7 @@ static void print_renewal(const struct standalone *server, const char *approver,
 	        name, name, name);
 	fprintf(stderr,
 	        "    root# craton certificate issue admin:%s --csr %s.csr --output %s.tar%s\n",
-	        name, name, name, option.text);
+	        name, name, name, standalone_format_conf(server).text);
 	fprintf(stderr, "    %s$ tar -xf %s.tar -C ~/craton-authority\n", name, name);
 }
 
