@@ -1,9 +1,12 @@
-/* A repeated set-up must not call a member finished if its state is damaged. */
+/* A repeated set-up must not call a member finished if its state is damaged, or does not have what
+ * the options ask for. */
 #include "common/base/child.h"
 #include "common/base/state/state_folder.h"
 #include "node/config/service_user.h"
 #include "node/node_secrets.h"
 #include "raft/refounding.h"
+#include "store/cluster/cluster_setting.h"
+#include "store/read/peek.h"
 #include "tools/setup/setup_private.h"
 #include <stdio.h>
 #include <sysexits.h>
@@ -64,4 +67,43 @@ enum err setup_check_member_state(struct setup *setup)
 		"which moves the state aside, and then `craton member replace %s`. "
 		"Otherwise see recovery.md",
 		setup->name, setup->name, setup->name);
+}
+
+/* ---- --keep-destroyed */
+
+/* Runs in a child as the node's user, like check_log. */
+static int compare_period(void *context)
+{
+	struct setup *setup = context;
+	const struct cluster_setting *setting = &cluster_settings[SETTING_KEEP_DESTROYED];
+	struct so_pin_source no_pin = { .fd = -1 };
+	uint64_t wanted_ms;
+	if (!cluster_setting_parse(setting, setup->options->keep_destroyed, &wanted_ms) ||
+	    service_user_become(&setup->config, &no_pin, &setup->complaint) != ERR_OK)
+		return EX_CONFIG;
+
+	struct buf text;
+	buf_init(&text, QUANTITY_TEXT_SIZE);
+	enum err err = directory_peek_setting(setup->config.state_folder, setting->name, &text);
+	uint64_t period_ms = err == ERR_OK ? cluster_setting_decode(setting, text.data, text.size)
+	                                   : setting->preset;
+	buf_finish(&text);
+
+	bool is_known = err == ERR_OK || err == ERR_NOT_FOUND;
+	return is_known && period_ms == wanted_ms ? EX_OK : EX_CONFIG;
+}
+
+enum err setup_compare_grace(struct setup *setup)
+{
+	const char *period = setup->options->keep_destroyed;
+	if (!period ||
+	    child_run(&(struct child){ .run = compare_period, .context = setup }) == EX_OK)
+		return ERR_OK;
+
+	return complain(
+		&setup->complaint, ERR_CONFIG,
+		"%s is set up already, and its state does not show that period; nothing was "
+		"changed. Leave out --keep-destroyed, or run `craton cluster set "
+		"keep-destroyed %s`",
+		setup->name, period);
 }

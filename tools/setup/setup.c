@@ -168,6 +168,8 @@ static enum err add_second_token(struct setup *setup)
 
 static enum err report_finished(struct setup *setup)
 {
+	if (setup_compare_grace(setup) != ERR_OK)
+		return ERR_CONFIG;
 	if (setup_needs_second(setup))
 		return add_second_token(setup);
 
@@ -200,10 +202,6 @@ static enum err report_finished(struct setup *setup)
 
 	printf("%s is set up already, in %s; nothing %swas changed.\n", setup->name,
 	       setup->folder.text, has_changed_files(setup) ? "else " : "");
-	if (setup->options->keep_destroyed)
-		printf("--keep-destroyed was not applied; use `craton cluster set keep-destroyed "
-		       "%s`.\n",
-		       setup->options->keep_destroyed);
 	if (!setup_is_member(setup) || setup_is_running(setup))
 		return ERR_OK;
 	printf("It does not run. Start it with: %s\n", setup_format_start(setup).text);

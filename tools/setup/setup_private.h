@@ -763,6 +763,10 @@ struct complaint setup_query_damage(const struct setup *setup);
  * log. */
 enum err setup_check_member_state(struct setup *setup);
 
+/* Returns ERR_CONFIG if --keep-destroyed was given, and the member's state does not have that
+ * period. The node may run or not. */
+enum err setup_compare_grace(struct setup *setup);
+
 /* Asks the node for the id of the cluster that it has founded, and writes the id to the file
  * NOTE_CLUSTER. Does nothing if that file exists, or if this node is not the founder. */
 enum err setup_note_cluster(struct setup *setup);
