@@ -52,12 +52,17 @@ static struct path make_name_end(const struct buf *batch)
 	return path_format("-" CHECKSUM_MARK "%s", hex_format(hash, CHECKSUM_SIZE).text);
 }
 
+struct path spool_name_file(const char *state_folder, int64_t order_us, const struct buf *batch)
+{
+	return path_format("%s/" SPOOL_FOLDER "/%016" PRIx64 "%s", state_folder, (uint64_t)order_us,
+	                   make_name_end(batch).text);
+}
+
 static enum err add_file(const char *state_folder, int64_t order_us, const struct buf *batch,
                          size_t files_max)
 {
 	struct spool_listing listing;
-	struct path path = path_format("%s/" SPOOL_FOLDER "/%016" PRIx64 "%s", state_folder,
-	                               (uint64_t)order_us, make_name_end(batch).text);
+	struct path path = spool_name_file(state_folder, order_us, batch);
 
 	enum err err = batch->failed ? ERR_NO_MEMORY : list_files(state_folder, &listing);
 	if (err == ERR_OK && listing.count >= files_max)

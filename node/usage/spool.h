@@ -1,7 +1,8 @@
 /* The spool is a queue on disk for audit records that have not entered the Raft log yet. It is the
  * folder `audit` in the state folder. It holds records of changes that were made outside the log,
- * and the counts of uses that a stopping node could not propose. Commands of cratond may add files
- * while the node runs, but only the node removes them.
+ * the counts of uses that a stopping node could not propose, and the last uses of keys by a node
+ * that is cut off. Commands of cratond may add files while the node runs, but only the node removes
+ * them.
  *
  * Each file holds one batch (batch.h), which is a sequence of UsageCounted messages, each preceded
  * by its size as a u32. */
@@ -9,6 +10,7 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 #include "common/base/id.h"
+#include "common/base/path.h"
 #include "common/messages/craton.pb-c.h"
 
 #define SPOOL_FOLDER "audit"
@@ -22,6 +24,9 @@
  * node later proposes the files to Raft in the order of their `order_us`. Returns ERR_TOO_BIG if
  * the spool has SPOOL_FILES_MAX files already, or ERR_IO or ERR_NO_MEMORY. */
 enum err spool_add(const char *state_folder, int64_t order_us, const struct buf *batch);
+
+/* Returns the path that spool_add gives to `batch`. */
+struct path spool_name_file(const char *state_folder, int64_t order_us, const struct buf *batch);
 
 /* Writes the audit `record` of one change to the spool (the queue on disk for records that are not
  * in the Raft log yet). The record is dated with the present time. The errors are those of

@@ -456,6 +456,61 @@ struct sum *sums_take(struct sums *sums, int64_t keep_ms)
 	return taken;
 }
 
+/* Returns true if a newer sum in `bucket` has a cut-off use of the same object. */
+static bool is_superseded(const struct sum *bucket, const struct sum *sum)
+{
+	for (const struct sum *newer = bucket; newer != sum; newer = newer->next)
+		if (newer->cut_off_ms >= sum->cut_off_ms && id_equal(&newer->object, &sum->object))
+			return true;
+	return false;
+}
+
+static struct sum *copy_last_use(const struct sum *sum)
+{
+	struct usage_call call = { .client = sum->client, .action = sum->action };
+	reduce_call(&call, SUM_LAST_USE);
+
+	struct sum *copy = allocate_sum(&call, "", (struct bytes){ "", 0 });
+	if (!copy)
+		return nullptr;
+
+	copy->first_ms = copy->last_ms = copy->cut_off_ms = sum->cut_off_ms;
+	copy->slot = sum->slot;
+	copy->object = sum->object;
+	copy->has_object = copy->is_use = copy->is_use_only = true;
+	return copy;
+}
+
+static bool copy_bucket_locked(const struct sum *bucket, struct sum **list)
+{
+	for (const struct sum *sum = bucket; sum; sum = sum->next) {
+		if (!sum->is_use || !sum->cut_off_ms || is_superseded(bucket, sum))
+			continue;
+
+		struct sum *copy = copy_last_use(sum);
+		if (!copy)
+			return false;
+		copy->next = *list;
+		*list = copy;
+	}
+	return true;
+}
+
+bool sums_copy_cut_off(struct sums *sums, struct sum **out)
+{
+	bool is_complete = true;
+	*out = nullptr;
+
+	for (size_t i = 0; is_complete && i < STRIPE_COUNT; i++) {
+		struct stripe *stripe = &sums->stripes[i];
+		pthread_mutex_lock(&stripe->lock);
+		for (size_t k = 0; is_complete && k < STRIPE_BUCKETS; k++)
+			is_complete = copy_bucket_locked(stripe->buckets[k], out);
+		pthread_mutex_unlock(&stripe->lock);
+	}
+	return is_complete;
+}
+
 struct sums_totals sums_get_totals(struct sums *sums)
 {
 	return (struct sums_totals){ atomic_load(&sums->count) + atomic_load(&sums->last_use_count),

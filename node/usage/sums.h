@@ -119,6 +119,11 @@ bool sums_add(struct sums *sums, const struct usage_call *call, int64_t now_ms);
  * Sums that began in the minute of `keep_ms` stay in the table, unless `keep_ms` is 0. */
 struct sum *sums_take(struct sums *sums, int64_t keep_ms);
 
+/* Sets *out to a list that has the last cut-off use of each object in the table. The entries only
+ * record that use, so they may be applied beside the sums, which stay in the table. The caller
+ * frees each with free(), also after a failure. Returns false if memory runs out. */
+[[nodiscard]] bool sums_copy_cut_off(struct sums *sums, struct sum **out);
+
 struct sums_totals {
 	/* The number of sums and last-use entries that are in the table. */
 	uint64_t waiting;

@@ -23,6 +23,7 @@
 #define TURN_MS 1000
 #define RETRY_MS 2000
 #define STOP_MS 200
+#define SAVE_MS 1000 /* the least time between two saves of the uses without contact */
 #define DISK_FREE_MIN (UINT64_C(2) << 20) /* bytes */
 
 struct usage {
@@ -31,6 +32,12 @@ struct usage {
 	struct routine *routine;
 	deadline_ms first_turn;
 	atomic_bool is_urgent;
+
+	/* True if a call with usage_call.is_cut_off is not on the disk yet, and the time from which
+	 * the thread may save it. */
+	atomic_bool has_unsaved_use;
+	deadline_ms next_save;
+
 	atomic_size_t batch_sums; /* the number of sums in `batch`; 0 if it is from a file */
 	pthread_mutex_t lock;
 	pthread_cond_t released;
@@ -41,6 +48,10 @@ struct usage {
 	struct buf batch;
 	size_t applied_size; /* the size of the batch's events that are applied already */
 	char *file;          /* the batch's file in the spool, or NULL */
+
+	/* The file in the spool that the next save of the uses without contact replaces. It is
+	 * empty if there is none. */
+	struct path saved_uses;
 };
 
 static bool claim_batch(struct usage *usage, deadline_ms deadline)
@@ -186,6 +197,9 @@ static void pack_sums(struct usage *usage, int64_t keep_ms)
 {
 	size_t count = batch_pack_sums(&usage->batch, sums_take(usage->sums, keep_ms));
 	atomic_store(&usage->batch_sums, count);
+
+	/* A later save would lack these sums, so it must not replace the file that has them. */
+	*usage->saved_uses.text = '\0';
 	if (!usage->batch.failed)
 		return;
 
@@ -291,12 +305,62 @@ static int64_t confirm_if_due(struct usage *usage)
 	return confirm_destructions(usage) == ERR_OK ? MINUTE_MS : RETRY_MS;
 }
 
+/* Writes the last uses without contact to the spool, in place of the earlier file with them. */
+static enum err write_uses(struct usage *usage)
+{
+	const char *folder = usage->node->config->state_folder;
+	int64_t order_us = clock_wall_us();
+	struct sum *uses;
+	struct buf batch;
+	buf_init(&batch, BATCH_SIZE_MAX);
+
+	batch.failed = !sums_copy_cut_off(usage->sums, &uses);
+	bool is_needed = batch_pack_sums(&batch, uses) || batch.failed;
+	enum err err = is_needed ? spool_add(folder, order_us, &batch) : ERR_OK;
+
+	if (is_needed && err == ERR_OK) {
+		/* A file that stays only reports the same uses twice. */
+		if (*usage->saved_uses.text)
+			(void)file_unlink(usage->saved_uses.text);
+		usage->saved_uses = spool_name_file(folder, order_us, &batch);
+	}
+
+	buf_finish(&batch);
+	return err;
+}
+
+/* A node that is cut off may be killed before it can report that it has encrypted with a key. It
+ * does not know when that key was destroyed, so it keeps the time of the last use on its disk.
+ * Returns the time in milliseconds until the next save may be due. */
+static int64_t save_if_due(struct usage *usage)
+{
+	if (!usage->has_unsaved_use)
+		return MINUTE_MS;
+	if (!deadline_passed(usage->next_save))
+		return deadline_left(usage->next_save);
+	if (!claim_batch(usage, deadline_in(TURN_MS)))
+		return SAVE_MS;
+
+	usage->has_unsaved_use = false;
+	if (write_uses(usage) != ERR_OK)
+		usage->has_unsaved_use = true;
+	release_batch(usage);
+
+	usage->next_save = deadline_in(SAVE_MS);
+	return SAVE_MS;
+}
+
+static int64_t choose_earlier(int64_t a_ms, int64_t b_ms)
+{
+	return a_ms < b_ms ? a_ms : b_ms;
+}
+
 /* One run of the thread. Returns the time in milliseconds until the next. */
 static int64_t run_turn(void *context)
 {
-	int64_t records_ms = propose_records(context);
-	int64_t confirmation_ms = confirm_if_due(context);
-	return records_ms < confirmation_ms ? records_ms : confirmation_ms;
+	int64_t pause_ms = save_if_due(context);
+	pause_ms = choose_earlier(pause_ms, propose_records(context));
+	return choose_earlier(pause_ms, confirm_if_due(context));
 }
 
 /* ---- start and stop */
@@ -396,6 +460,8 @@ void usage_count(struct usage *usage, const struct usage_call *call)
 	bool is_crowded = sums_add(usage->sums, call, clock_wall_ms());
 	if (is_crowded)
 		request_turn(usage);
+	if (call->is_cut_off && !atomic_exchange(&usage->has_unsaved_use, true))
+		routine_wake(usage->routine);
 }
 
 enum err usage_spool_change(struct usage *usage, const struct usage_call *call, const char *label,
