@@ -1,4 +1,5 @@
 #include "node/object/creation.h"
+#include "backend/key/make/peer_value.h"
 #include "backend/key/physical.h"
 #include "backend/key/use/usable.h"
 #include "backend/token/answer.h"
@@ -397,11 +398,22 @@ static CK_RV find_earlier(struct creation *creation, size_t count, bool *is_done
 	return CKR_OK;
 }
 
+/* A stored key meets many peers, who could each learn some of its bits. The group of an unwrapped
+ * key is known only after the token has opened it. */
+static CK_RV check_group(const Craton__Object *object)
+{
+	if (object_is_stored(object) && peer_value_may_reveal(object))
+		return CKR_DOMAIN_PARAMS_INVALID;
+	return CKR_OK;
+}
+
 static CK_RV make_usable(struct creation *creation, creation_step *make_objects)
 {
 	CK_RV rv = make_objects(creation);
 	for (size_t i = 0; rv == CKR_OK && i < creation->count; i++)
 		rv = check_usable(creation->context, creation->objects[i]);
+	for (size_t i = 0; rv == CKR_OK && i < creation->count; i++)
+		rv = check_group(creation->objects[i]);
 	return rv;
 }
 

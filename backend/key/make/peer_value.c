@@ -1,3 +1,4 @@
+#include "backend/key/make/peer_value.h"
 #include "backend/key/physical.h"
 #include "backend/key/wrap.h"
 #include "common/cryptoki/key/curve.h"
@@ -168,6 +169,48 @@ static bool is_in_subgroup(const BIGNUM *value, const BIGNUM *prime, const Crato
 	BN_free(order);
 	BN_free(generator);
 	return is_member;
+}
+
+/* Fermat's test. It is enough here, because the key's owner chooses the group, and a full test of a
+ * large number would take seconds. */
+static bool is_probable_prime(const BIGNUM *number)
+{
+	BIGNUM *two = BN_new();
+	BIGNUM *exponent = BN_dup(number);
+	bool is_prime = two && exponent && BN_is_odd(number) && BN_set_word(two, 2) &&
+	                BN_sub_word(exponent, 1) && has_order(two, exponent, number);
+
+	BN_free(exponent);
+	BN_free(two);
+	return is_prime;
+}
+
+static bool is_safe_prime(const BIGNUM *prime)
+{
+	BIGNUM *half = BN_new();
+	bool is_safe = half && BN_rshift1(half, prime) && is_probable_prime(half) &&
+	               is_probable_prime(prime);
+
+	BN_free(half);
+	return is_safe;
+}
+
+bool peer_value_may_reveal(const Craton__Object *key)
+{
+	struct attribute_list attributes = object_list(key);
+	if (attribute_list_ulong(&attributes, CKA_CLASS, CKO_DATA) != CKO_PRIVATE_KEY ||
+	    attribute_list_ulong(&attributes, CKA_KEY_TYPE, CKK_RSA) != CKK_DH)
+		return false;
+
+	BIGNUM *prime = read_number(key, CKA_PRIME);
+	BIGNUM *generator = read_number(key, CKA_BASE);
+	BIGNUM *order = prime ? find_named_order(prime, generator) : nullptr;
+	bool is_sound = order || (prime && is_safe_prime(prime));
+
+	BN_free(order);
+	BN_free(generator);
+	BN_free(prime);
+	return !is_sound;
 }
 
 static CK_RV add_number(struct bytes value, const Craton__Object *base, struct buf *out)

@@ -1,6 +1,7 @@
 /* What comes of other objects: copies, changed ones, derived keys, and what all of them take. A real token, consensus of one. */
 #include "node/object/object.h"
 #include "tests/unit/node/key_asks.h"
+#include <openssl/bn.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -256,8 +257,46 @@ static void tear_down(void)
 	house_close(&house);
 }
 
+static Craton__Reply *import_dh_key(const BIGNUM *prime, bool is_token)
+{
+	struct template template_ = { .count = 0 };
+	uint8_t bytes[128];
+	Craton__Reply *reply;
+	CHECK_EQUAL(BN_bn2binpad(prime, bytes, sizeof bytes), sizeof bytes);
+
+	template_number(&template_, CKA_CLASS, CKO_PRIVATE_KEY);
+	template_number(&template_, CKA_KEY_TYPE, CKK_DH);
+	template_bool(&template_, CKA_TOKEN, is_token);
+	template_bytes(&template_, CKA_PRIME, bytes, sizeof bytes);
+	template_bytes(&template_, CKA_BASE, "\2", 1);
+	template_bytes(&template_, CKA_VALUE, "a private value of 32 characters", 32);
+	create(&template_, &reply);
+	return reply;
+}
+
+static void dh_key_is_stored_only_in_a_group_of_known_order(void)
+{
+	BIGNUM *safe = BN_get_rfc2409_prime_1024(nullptr);
+	BIGNUM *unsafe = BN_new(), *four = BN_new();
+	begin();
+
+	/* Half of a prime that is 1 modulo 4 is even. */
+	CU_ASSERT_TRUE_FATAL(BN_set_word(four, 4) && BN_generate_prime_ex(unsafe, 1024, 0, four, BN_value_one(), nullptr));
+	CHECK_EQUAL(rv_of(import_dh_key(safe, true)), CKR_OK);
+	CHECK_EQUAL(rv_of(import_dh_key(unsafe, true)), CKR_DOMAIN_PARAMS_INVALID);
+
+	Craton__Reply *carried = import_dh_key(unsafe, false);
+	Craton__ObjectRef ref = made_in(carried);
+	CHECK_EQUAL(rv_of(copy(&ref, FLAGS({ CKA_TOKEN, true }))), CKR_DOMAIN_PARAMS_INVALID);
+
+	reply_free(carried);
+	BN_free(four);
+	BN_free(unsafe);
+	BN_free(safe);
+}
+
 TESTS_WITH("node copying", NULL, tear_down, SAY(the_same_request_again_is_the_same_object), SAY(a_copy_goes_where_it_is_told),
       SAY(a_key_that_becomes_closed_is_sealed_closed), SAY(key_that_can_not_be_opened_is_left_to_another_member), SAY(data_is_copied_with_its_value),
       SAY(a_derived_key_is_the_same_from_a_copy_of_its_base), SAY(nothing_is_derived_from_a_key_that_is_not_for_it),
       SAY(an_objects_size_is_what_is_kept_of_it), SAY(domain_parameters_are_made_for_keys),
-      SAY(dsa_parameters_may_be_longer_than_the_tokens_list_says))
+      SAY(dsa_parameters_may_be_longer_than_the_tokens_list_says), SAY(dh_key_is_stored_only_in_a_group_of_known_order))

@@ -135,11 +135,11 @@ class Stock:
         self.generate_signer("dsa", CKM_DSA_GEN, CKM_DSA_SHA256, subprime=encode_number(numbers.q), **group)
 
         def derive_and_encrypt(session, key):
-            peer = ctypes.create_string_buffer(group["base"], len(group["base"]))
+            peer = ctypes.create_string_buffer(ck.DH_GROUP["base"], len(ck.DH_GROUP["base"]))
             shared = session.call_for_key("DeriveKey", ck.make_mechanism(CKM_DH_DERIVE, peer), key, *ck.encode_template(SHARED_KEY))
             return encrypt_aes(session, shared)
 
-        _, private = self.session.generate_pair(CKM_DH_GEN, group, dict(self.name_object("dh"), derive=True, **CLOSED))
+        _, private = self.session.generate_pair(CKM_DH_GEN, ck.DH_GROUP, dict(self.name_object("dh"), derive=True, **CLOSED))
         self.keep_object(private, derive_and_encrypt)
 
     def add_post_quantum(self):
