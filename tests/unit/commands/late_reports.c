@@ -14,6 +14,9 @@ static struct arrivals {
 	int64_t a_ms, b_ms, new_ms;
 } arrivals;
 
+/* The cluster's record of another member, or NULL. */
+static Craton__Member *other_member;
+
 static bool has_closed_folder, has_peer = true;
 static int64_t now_ms, request_ms;
 static int64_t node_stops_ms = NEVER, peer_is_lost_ms = NEVER;
@@ -65,6 +68,11 @@ enum err __wrap_local_call_run(struct local_call *local, const Craton__Request *
 	status.in_contact = true;
 	status.peers = (Craton__PeerStatus *[]){ &peer };
 	status.n_peers = has_peer ? 1 : 0;
+	status.members = &other_member;
+	status.n_members = other_member ? 1 : 0;
+
+	uint8_t domain[DOMAIN_ID_SIZE] = { 2 };
+	status.domain = (ProtobufCBinaryData){ sizeof domain, domain };
 
 	Craton__Reply reply = CRATON__REPLY__INIT;
 	reply.body_case = CRATON__REPLY__BODY_STATUS;
@@ -216,6 +224,24 @@ static void closed_folder_of_a_client_does_not_stop_the_retirement(void)
 	has_peer = true;
 }
 
+static void retirement_waits_until_a_second_token_has_the_new_domain(void)
+{
+	Craton__Member member = CRATON__MEMBER__INIT;
+	const struct arrivals times = { 0, 0, 0 };
+	other_member = &member;
+	has_peer = false;
+
+	member.stage = CRATON__MEMBER_STAGE__MEMBER_REMOVED;
+	CU_ASSERT_STRING_NOT_EQUAL(review_retirement(times, false).text, "");
+	CU_ASSERT_STRING_NOT_EQUAL(review_retirement(times, true).text, "");
+
+	member.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
+	CU_ASSERT_STRING_EQUAL(review_retirement(times, false).text, "");
+
+	other_member = nullptr;
+	has_peer = true;
+}
+
 TESTS("commands: late reports", SAY(report_on_its_way_does_not_count_as_new),
       SAY(first_report_of_a_new_peer_is_awaited), SAY(wait_for_a_silent_peer_fails),
       SAY(last_status_stays_if_the_node_stops),
@@ -225,4 +251,5 @@ TESTS("commands: late reports", SAY(report_on_its_way_does_not_count_as_new),
       SAY(domain_must_be_named_if_a_report_lacks_the_count),
       SAY(domain_must_be_named_while_a_peer_is_stopped),
       SAY(domain_must_be_named_while_the_node_is_stopped),
-      SAY(closed_folder_of_a_client_does_not_stop_the_retirement))
+      SAY(closed_folder_of_a_client_does_not_stop_the_retirement),
+      SAY(retirement_waits_until_a_second_token_has_the_new_domain))

@@ -357,6 +357,31 @@ static void find_holders(const struct review_task *task)
 		                    status ? "the cluster names another domain" : live->why.text));
 }
 
+/* A replacement of the domain keys leaves the other members on record as removed ones. */
+static bool had_further_tokens(const Craton__Status *status)
+{
+	for (size_t i = 0; i < status->n_members; i++)
+		if (member_is_removed(status->members[i]) && !status->members[i]->is_witness)
+			return true;
+	return status->n_spares > 0;
+}
+
+/* The retirement ends the way back, after which all keys would depend on this one token. */
+static void require_second_holder(const struct review_task *task)
+{
+	const struct removal *removal = task->removal;
+	const struct live_cluster *live = &task->review->live;
+	if (!retires_former(removal) || !live_cluster_uses_domain(live, removal->history->present))
+		return;
+	if (json_array_size(task->review->holders) || !had_further_tokens(live->status))
+		return;
+
+	raise_objection(task, path_format("no other token has the present domain, so nothing was "
+	                                  "removed. First let another host join again, or enrol a "
+	                                  "spare, with --new-domain. If this token is to stay the "
+	                                  "only one, add --force"));
+}
+
 /* ---- The review */
 
 void removal_review(const struct removal *removal, struct removal_review *out)
@@ -369,6 +394,8 @@ void removal_review(const struct removal *removal, struct removal_review *out)
 	if (removal->retired)
 		check_retirement(&task);
 	find_holders(&task);
+	if (removal->retired)
+		require_second_holder(&task);
 }
 
 void removal_print_review(const struct removal_review *review, const char *title)
