@@ -271,9 +271,13 @@ static void print_slots(const struct slot_choice *choice, const Craton__SlotList
 		enum rights rights = choice->rights != RIGHTS_NONE
 		                             ? choice->rights
 		                             : slot_get_rights(slot, identity);
-		if (rights == RIGHTS_SIGN || rights == RIGHTS_USE)
-			printf("In slot %s it has the rights `%s`.\n", slot->label,
-			       rights_name(rights));
+		if (rights == RIGHTS_NONE)
+			rights = RIGHTS_ALL; /* It is new on the list. */
+
+		bool could_have_less = rights == RIGHTS_ALL && choice->rights == RIGHTS_NONE &&
+		                       slot->n_allowed;
+		printf("In slot %s it has the rights `%s`%s.\n", slot->label, rights_name(rights),
+		       could_have_less ? ", so it can destroy keys; --rights gives less" : "");
 		if (slot != configured)
 			printf("For slot %s, give the application a copy of craton.conf with id = "
 			       "%" PRIu32 " under [slot].\n",

@@ -368,6 +368,25 @@ static enum err read_pins_and_create(struct admin *admin, const struct options *
 	return err;
 }
 
+/* A script that is run again must not put an empty slot in the place of one that was removed by
+ * mistake. */
+static enum err refuse_if_undeletable(struct admin *, const struct options *options,
+                                      const struct removed_slots *slots,
+                                      struct complaint *complaint)
+{
+	for (size_t i = slots->count; i > 0; i--) {
+		const Craton__Destroyed *removed = slots->list[i - 1];
+		if (strcmp(removed->label, options->label) == 0)
+			return complain(
+				complaint, ERR_REFUSED,
+				"slot %" PRIu32 " had the label %s, and `craton slot undelete "
+				"%" PRIu32 " --number %" PRIu64 "` can still bring it back "
+				"with its keys. For a new, empty slot, add --force",
+				removed->slot, removed->label, removed->slot, removed->number);
+	}
+	return ERR_OK;
+}
+
 static enum err keep_or_create(struct admin *admin, const struct options *options,
                                struct new_slot *slot, struct complaint *complaint)
 {
@@ -376,6 +395,9 @@ static enum err keep_or_create(struct admin *admin, const struct options *option
 	enum err err = ERR_OK;
 	if (options->if_missing)
 		err = find_only(admin, slot->label, &list, &existing, complaint);
+	if (err == ERR_OK && options->if_missing && !existing && !options->force)
+		err = removed_slots_run(admin, &(struct options){ .label = slot->label },
+		                        refuse_if_undeletable, complaint);
 
 	if (err == ERR_OK && existing)
 		err = keep_slot(admin, existing, slot, complaint);
