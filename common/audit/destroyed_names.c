@@ -22,7 +22,7 @@ static struct destroyed_name hash_parts(const char *kind, const char *text, stru
 }
 
 /* Escaping and shortening change nothing in a label and an id that come from a record. */
-static struct destroyed_name hash_label_and_id(struct bytes label, struct bytes id)
+static struct destroyed_name hash_label(struct bytes label, struct bytes id, bool counts_id)
 {
 	char text[AUDIT_NAME_SIZE] = "";
 	struct key_id bounded = { .size = 0 };
@@ -34,7 +34,14 @@ static struct destroyed_name hash_label_and_id(struct bytes label, struct bytes 
 		bounded.size = audit_bound_key_id(bounded.bytes, id.data, id.size);
 
 	text[version_label_measure_name(text, strlen(text), &bounded)] = '\0';
+	if (!counts_id)
+		return hash_parts("kept key", text, (struct bytes){ "", 0 });
 	return hash_parts("object", text, (struct bytes){ bounded.bytes, bounded.size });
+}
+
+static struct destroyed_name hash_label_and_id(struct bytes label, struct bytes id)
+{
+	return hash_label(label, id, true);
 }
 
 /* `word` is the identifier as audit_detail_add_kmip_id writes it. */
@@ -56,14 +63,26 @@ static void write_name(struct buf *out, struct destroyed_name name)
 	buf_add(out, name.hash, sizeof name.hash);
 }
 
+/* A public object does not count, because any client may have given it the label. */
+static bool is_users_key(const struct attribute_list *object)
+{
+	uint64_t class = attribute_list_ulong(object, CKA_CLASS, CKO_DATA);
+	return (class == CKO_SECRET_KEY || class == CKO_PRIVATE_KEY) &&
+	       attribute_list_bool(object, CKA_PRIVATE, false) &&
+	       !kmip_head_of_object(object, nullptr);
+}
+
 void destroyed_names_write_object(const struct attribute_list *object, struct buf *out)
 {
-	write_name(out, hash_label_and_id(attribute_list_bytes(object, CKA_LABEL),
-	                                  attribute_list_bytes(object, CKA_ID)));
+	struct bytes label = attribute_list_bytes(object, CKA_LABEL);
+	struct bytes id = attribute_list_bytes(object, CKA_ID);
+	write_name(out, hash_label_and_id(label, id));
 
 	struct bytes kmip_id = kmip_id_of_object(object);
 	if (kmip_id.size)
 		write_name(out, hash_kmip_id(kmip_id));
+	else if (is_users_key(object))
+		write_name(out, hash_label(label, id, false));
 }
 
 void destroyed_names_write_record(const Craton__AuditRecord *record, struct buf *out)
@@ -119,4 +138,10 @@ bool destroyed_names_have_object(struct destroyed_names *names, const struct att
 bool destroyed_names_have_kmip_id(struct destroyed_names *names, const char *id)
 {
 	return search_name(names, hash_kmip_id((struct bytes){ id, strlen(id) }));
+}
+
+bool destroyed_names_have_kept_key(struct destroyed_names *names, const char *label)
+{
+	struct bytes text = { label, strlen(label) };
+	return search_name(names, hash_label(text, (struct bytes){ "", 0 }, false));
 }

@@ -5,7 +5,8 @@
  * record. A record has neither the object's value nor its class, and it shortens long names. So a
  * name is a hash of the label and the CKA_ID in the form that a record has. The label of a master
  * key's version counts without its ending "(version N)". An imported KMIP identifier is a second
- * name. An equal name does not prove that two objects are the same. */
+ * name. Any other key that can still be undeleted has its label alone as a second name. An
+ * equal name does not prove that two objects are the same. */
 #pragma once
 #include "common/audit/record.h"
 #include "common/base/buf.h"
@@ -24,7 +25,7 @@ void destroyed_names_write_object(const struct attribute_list *object, struct bu
 /* `record` must have the action object.destroy. A refused destruction has no name. */
 void destroyed_names_write_record(const Craton__AuditRecord *record, struct buf *out);
 
-/* ---- For an import */
+/* ---- For a command */
 
 /* A set of names. An empty set is all zero. The owner frees `list`. */
 struct destroyed_names {
@@ -46,3 +47,6 @@ bool destroyed_names_have_object(struct destroyed_names *names,
                                  const struct attribute_list *object);
 
 bool destroyed_names_have_kmip_id(struct destroyed_names *names, const char *id);
+
+/* Returns true if a private or secret key with this label can still be undeleted. */
+bool destroyed_names_have_kept_key(struct destroyed_names *names, const char *label);

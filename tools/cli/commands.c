@@ -27,7 +27,8 @@ const struct option_text command_option_texts[] = {
 	{ "key rotate", "require", "all",
 	  "refuse unless every member is in contact and can open such keys; the default with "
 	  "--due, which also takes majority" },
-	{ "key rotate", "force", NULL, "let --escrow name another recipient than the key's" },
+	{ "key rotate", "force", NULL,
+	  "accept an --escrow recipient that is not known to be the key's" },
 	{ "key rotate", "strict", NULL, "the default with --due: fail if a due key waits" },
 	{ "key rotate", "yes", NULL, "consent to the key's first rotation" },
 	{ "key revert", "id", "HEX", "the version's CKA_ID; if several have its number" },

@@ -70,7 +70,10 @@ static void key_with_a_twin_label_is_not_kept(void)
 {
 	begin_case();
 	runner_check("key create k", 0, "");
-	add_key(FAKE_SLOT, "k", "another program.");
+	CK_OBJECT_HANDLE twin = add_key(FAKE_SLOT, "k", "another program.");
+	CHECK_EQUAL(create_again(""), 1);
+
+	set_flag(twin, CKA_PRIVATE, CK_FALSE);
 	CHECK_EQUAL(create_again(""), 1);
 }
 

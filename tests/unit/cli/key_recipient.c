@@ -48,6 +48,7 @@ static void timer_escrows_a_key_only_for_its_own_recipient(void)
 	begin_with_due_key();
 	check_refused(TIMER "--escrow other --folder nightly");
 	check_refused(TIMER "--escrow other --folder nightly --yes legal");
+	check_refused(TIMER "--escrow other --folder nightly --force legal");
 	check_rotated(TIMER "--escrow recipient --folder nightly");
 }
 
@@ -69,11 +70,14 @@ static void key_of_release_6_shows_its_recipient_by_its_file(void)
 	check_rotated(TIMER "--escrow recipient --folder first");
 }
 
-static void key_of_release_6_without_its_file_needs_its_label_once(void)
+static void key_of_release_6_without_its_file_needs_force_once(void)
 {
 	begin_with_key_of_release_6();
 	check_refused(TIMER "--escrow recipient --folder nightly");
-	check_rotated(TIMER "--escrow recipient --folder nightly legal");
+	check_refused(TIMER "--escrow other --folder nightly legal");
+	check_refused("key rotate legal --escrow other --folder nightly --yes");
+	CHECK_EQUAL(runner_run(TIMER "--escrow recipient --folder nightly --force"), 2);
+	check_rotated(TIMER "--escrow recipient --folder nightly --force legal");
 	check_refused("key rotate legal --escrow other --folder second");
 }
 
@@ -88,5 +92,5 @@ TESTS_WITH("cli: key recipient", nullptr, end_case,
            SAY(timer_escrows_a_key_only_for_its_own_recipient),
            SAY(recipient_changes_only_by_force),
            SAY(key_of_release_6_shows_its_recipient_by_its_file),
-           SAY(key_of_release_6_without_its_file_needs_its_label_once),
+           SAY(key_of_release_6_without_its_file_needs_force_once),
            SAY(timer_fails_while_a_due_key_waits))

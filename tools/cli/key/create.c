@@ -123,8 +123,16 @@ static enum err check_recipient(const struct key_create_task *creation,
 	enum escrow_match match;
 	CK_RV rv = escrow_compare_recipient(&creation->escrow, &creation->session, label, escrowed,
 	                                    &match);
-	if (rv != CKR_OK || match != ESCROW_OTHER_RECIPIENT)
+	if (rv != CKR_OK || match == ESCROW_SAME_RECIPIENT)
 		return key_explain(rv, complaint, "the recipient of \"%s\" cannot be read", label);
+
+	if (match == ESCROW_UNKNOWN_RECIPIENT)
+		return complain(
+			complaint, ERR_REFUSED,
+			"\"%s\" is in escrow, but does not tell for which recipient; give the "
+			"folder of its present escrow file with --folder, or add --force if you "
+			"are sure of %s",
+			label, creation->escrow.recipient.description);
 
 	return complain(complaint, ERR_REFUSED,
 	                "\"%s\" is in escrow for another recipient than %s; give its own with "
@@ -153,6 +161,13 @@ static enum err permit_rotation(struct key_create_task *creation,
 static enum err perform_step(struct key_create_task *creation, const struct key_versions *versions,
                              struct version_step step, struct complaint *complaint)
 {
+	if (creation->options->if_missing && step.action == VERSION_MAKE && !creation->own) {
+		bool has_appeared = false;
+		enum err err = key_existing_check_destroyed(creation, &has_appeared, complaint);
+		if (err != ERR_OK || has_appeared)
+			return err;
+	}
+
 	enum err err = permit_rotation(creation, versions, complaint);
 	if (err == ERR_OK && step.action != VERSION_DESTROY)
 		err = check_members(creation, complaint);

@@ -1,8 +1,11 @@
 #include "tools/cli/key/existing.h"
+#include "common/audit/destroyed_names.h"
 #include "common/base/text/shell_word.h"
 #include "common/cryptoki/mechanism/mechanism_table.h"
 #include "tools/cli/key/describe.h"
+#include "tools/cli/key/master_name.h"
 #include "tools/cli/key/period/period.h"
+#include <stdlib.h>
 #include <string.h>
 
 /* The properties of the existing key that struct key_version lacks. */
@@ -68,6 +71,9 @@ static const char *compare_label(const struct key_versions *versions, CK_KEY_TYP
 	bool has_twin = false;
 	for (size_t i = 0; i < versions->count; i++) {
 		const struct key_version *version = &versions->list[i];
+		if (version->state == VERSION_FOREIGN)
+			has_twin |= version->class == CKO_SECRET_KEY ||
+			            version->class == CKO_PRIVATE_KEY;
 		if (version->state == VERSION_FOREIGN || version->is_renamed)
 			continue;
 		if (version->type != type)
@@ -123,13 +129,14 @@ static const char *compare_rotation(const struct key_create_task *creation,
 	bool wants_mark = creation->order.period_s == KEY_PERIOD_REFUSED;
 
 	if (options->rotation && is_marked != wants_mark)
-		return is_marked
-		               ? "is marked as never to be rotated (`craton key set` changes that)"
-		               : "may be rotated (`craton key set` changes that)";
+		return is_marked ? "is marked as never to be rotated (`craton key set --help` "
+		                   "tells how to change that)"
+		                 : "may be rotated (`craton key set --help` tells how to change "
+		                   "that)";
 
 	uint64_t period_s = is_marked ? 0 : key->period_s;
 	if (options->rotate_after && !wants_mark && period_s != creation->order.period_s)
-		return "has another period (`craton key set` changes that)";
+		return "has another period (`craton key set --help` tells how to change that)";
 	return nullptr;
 }
 
@@ -162,4 +169,39 @@ enum err key_existing_check(const struct key_create_task *creation,
 		"command asks for: it %s; choose another label, or see `craton key show %s`",
 		creation->session.slot, order->label, order->kind.name, difference,
 		shell_word_quote(order->label).text);
+}
+
+/* ---- destroyed keys */
+
+enum err key_existing_check_destroyed(const struct key_create_task *creation, bool *has_appeared,
+                                      struct complaint *complaint)
+{
+	const struct key_session *session = &creation->session;
+	const char *label = creation->order.label;
+
+	struct destroyed_names names = {};
+	CK_RV rv = key_slot_list_destroyed(KEY_SLOT(session), destroyed_names_add, &names);
+	if (rv == CKR_OK && names.is_incomplete)
+		rv = CKR_HOST_MEMORY;
+
+	bool is_kept = destroyed_names_have_kept_key(&names, label);
+	free(names.list);
+	*has_appeared = false;
+	if (rv != CKR_OK || !is_kept)
+		return key_explain(rv, complaint, "the slot's destroyed keys cannot be listed");
+
+	struct key_versions versions;
+	enum err err = master_name_search(session, label, VERSIONS_OF_ANY_TYPE, &versions,
+	                                  complaint);
+	*has_appeared = versions.count > 0;
+	free(versions.list);
+	if (err != ERR_OK || *has_appeared)
+		return err;
+
+	return complain(
+		complaint, ERR_REFUSED,
+		"the key \"%s\" of slot %lu was destroyed, and a new one would not open its "
+		"data; an administrator can bring it back with `craton key undelete %s`. For a "
+		"new key, leave out --if-missing",
+		label, session->slot, shell_word_quote(label).text);
 }

@@ -10,3 +10,10 @@
                                           const struct key_versions *versions,
                                           const struct key_version **out,
                                           struct complaint *complaint);
+
+/* Returns ERR_REFUSED if a destroyed key with the task's label can still be undeleted, because a
+ * new key would hide its loss. Sets *has_appeared instead if the label has a key by now: the
+ * destroyed one may then have lost a race of other commands. */
+[[nodiscard]] enum err key_existing_check_destroyed(const struct key_create_task *creation,
+                                                    bool *has_appeared,
+                                                    struct complaint *complaint);

@@ -157,9 +157,8 @@ static void conclude_key(const struct due_command *command, const struct key_ver
 	}
 }
 
-/* Finds the obstacle to an escrow of the key's next version, and sets the task's choice. An
- * operator who gives a key's label together with --escrow also tells its recipient, if the key does
- * not. */
+/* Finds the obstacle to an escrow of the key's next version, and sets the task's choice. --force
+ * confirms a recipient that is unknown, but does not change one. */
 static enum err plan_escrow(struct due_command *command, const struct key_versions *versions,
                             enum due_verdict *obstacle, struct due_key *key)
 {
@@ -175,7 +174,7 @@ static enum err plan_escrow(struct due_command *command, const struct key_versio
 	                                    &match);
 	if (match == ESCROW_OTHER_RECIPIENT)
 		*obstacle = DUE_OTHER_RECIPIENT;
-	else if (match == ESCROW_UNKNOWN_RECIPIENT && !task->options->operand)
+	else if (match == ESCROW_UNKNOWN_RECIPIENT && !task->options->force)
 		*obstacle = DUE_UNKNOWN_RECIPIENT;
 	else
 		*obstacle = DUE_PROCEED;
@@ -278,7 +277,9 @@ static void print_outcome(const struct due_key *key)
 		printf("\"%s\" needs no new version: %s\n", key->name,
 		       period_describe(&key->schedule).text);
 	else if (key->present.handle)
-		printf("\"%s\" has no period; `craton key set` gives it one\n", key->name);
+		printf("\"%s\" has no period; `craton key set LABEL --rotate-after PERIOD` gives "
+		       "it one\n",
+		       key->name);
 	else
 		printf("\"%s\" is retired or unfinished, so it is never due\n", key->name);
 }
@@ -451,7 +452,7 @@ static enum err process_slot(struct due_command *command, struct complaint *comp
 	command->failed_count += names.nameless_count;
 	if (err == ERR_OK && !names.count && !names.nameless_count)
 		printf("No active key in slot %lu \"%s\" has a period; "
-		       "`craton key set` gives one.\n",
+		       "`craton key set LABEL --rotate-after PERIOD` gives one.\n",
 		       session->slot, session->slot_label);
 	if (err == ERR_OK)
 		err = process_names(command, &names, complaint);
@@ -467,11 +468,15 @@ static enum err process_slot(struct due_command *command, struct complaint *comp
 static enum err check_options(const struct options *options, struct complaint *complaint)
 {
 	bool ends_escrow = options->escrow && strcmp(options->escrow, "none") == 0;
-	if (options->mechanisms || options->rotate_after || options->force || ends_escrow)
+	if (options->mechanisms || options->rotate_after || ends_escrow)
 		return complain(
 			complaint, ERR_USAGE,
 			"--due keeps each key's mechanisms, period and escrow; to change them, "
 			"rotate that key without --due");
+
+	if (options->force && !options->operand)
+		return complain(complaint, ERR_USAGE,
+		                "--force confirms the recipient of one key; give its label");
 
 	if (options->folder && !options->escrow)
 		return complain(
@@ -514,7 +519,7 @@ static enum err process_keys(struct due_command *command, const char *name,
 	                    : process_slot(command, complaint);
 	if (command->rotated_count)
 		printf("Back up the cluster next, and then move files to the new version with "
-		       "`craton key rewrap`.\n");
+		       "`craton key rewrap LABEL FILE...`.\n");
 	fflush(stdout);
 
 	if (err == ERR_OK && command->failed_count)

@@ -194,13 +194,14 @@ static const struct {
 	[DUE_SHARED_LABEL].verb = "convert",
 	[DUE_NEEDS_ESCROW].text = "it is in escrow, and the new version would not be; "
 				  "give `craton key rotate --due` the option --escrow PUBLIC.pem",
-	[DUE_OTHER_RECIPIENT].text = "it is in escrow for another recipient; with that recipient's "
-				     "file as --escrow, run",
-	[DUE_OTHER_RECIPIENT].verb = "rotate --due",
-	[DUE_UNKNOWN_RECIPIENT].text =
-		"it is in escrow, but neither the key nor a file in the folder tells for which "
-		"recipient; once, with the file of its own recipient as --escrow, run",
-	[DUE_UNKNOWN_RECIPIENT].verb = "rotate --due",
+	[DUE_OTHER_RECIPIENT].text =
+		"it is in escrow for another recipient; repeat this command with "
+		"its label, and with its own recipient as --escrow",
+	[DUE_UNKNOWN_RECIPIENT].text = "it is in escrow, but does not tell for which recipient; "
+	                               "copy its present escrow file "
+				       "into the folder. If you are sure of the recipient, repeat "
+	                               "this command once with its "
+				       "label and --force instead",
 	[DUE_EXHAUSTED].text =
 		"it has the highest version that there can be; create a key with another label",
 };

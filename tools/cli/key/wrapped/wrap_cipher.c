@@ -67,9 +67,9 @@ static enum err explain_decryption(const struct key_session *session, CK_RV rv, 
 		return complain(
 			complaint, ERR_REFUSED,
 			"its version of \"%s\" may not decrypt (CKR_KEY_FUNCTION_NOT_PERMITTED); "
-			"if `craton key show` calls it pending, "
+			"if `craton key list` calls it pending, "
 			"the cluster was restored from the middle of a rotation, and `craton key "
-			"rotate` completes it",
+			"rotate LABEL` completes it",
 			name);
 	return *name ? key_explain(rv, complaint, "the key \"%s\" cannot decrypt it", name)
 	             : key_explain(rv, complaint, "its key cannot be looked up");
@@ -119,11 +119,10 @@ void wrap_advise_earlier(const char *path, struct complaint *complaint)
 	char earlier[PATH_MAX + sizeof EARLIER_SUFFIX];
 	snprintf(earlier, sizeof earlier, "%s" EARLIER_SUFFIX, path ? path : "FILE");
 	if (!path || access(earlier, F_OK) == 0)
-		complaint_set(
-			complaint,
-			"%s. After a restore, unwrap %s, which `craton key rewrap` keeps, and "
-			"copy that wrapped file over this one",
-			complaint->text, shell_word_quote(earlier).text);
+		complaint_set(complaint,
+		              "%s. After a restore, unwrap %s, which rewrap keeps, and "
+		              "copy that wrapped file over this one",
+		              complaint->text, shell_word_quote(earlier).text);
 }
 
 /* ---- wrapping */
@@ -183,7 +182,8 @@ enum err wrap_encrypt(const struct key_session *session, const char *name,
 			complaint, ERR_DAMAGED,
 			"the result was discarded, because it does not unwrap: %s",
 			rv == MASTER_GARBLED
-				? "it gives other bytes or none; `craton key show` has the key's "
+				? "it gives other bytes or none; `craton key show LABEL` has the "
+		                  "key's "
 				  "uses, and `craton status` shows whether the tokens differ"
 				: "its key has just been destroyed");
 	return key_explain(rv, complaint, "the key \"%s\" cannot encrypt %zu bytes with AES-GCM",
