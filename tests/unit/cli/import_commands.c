@@ -40,7 +40,30 @@ static void imported_key_is_extractable_only_on_request(void)
 	CHECK_EQUAL(fake_slot_count_stored(), 2);
 	runner_check("key import other.key --extractable", 0, "created");
 	CHECK_FLAGS(fake_slot->count, CK_TRUE, CKA_EXTRACTABLE, CKA_SENSITIVE, CKA_PRIVATE);
-	runner_check("key import other.key", 0, "stays extractable");
+	runner_check("key import other.key", 1, "it is extractable");
+	runner_check("key import a.key --extractable", 1, "it is not extractable");
+	runner_check("key import other.key --extractable", 0, "present");
+
+	set_flag(fake_slot->count, CKA_SENSITIVE, CK_FALSE);
+	runner_check("key import other.key --extractable", 1, "it is not sensitive");
+}
+
+static void repeated_import_fails_if_the_key_allows_other_mechanisms(void)
+{
+	begin_case();
+	runner_write("free", "000102030405060708090a0b0c0d0e0f");
+	runner_check("key import free --type aes-128", 0, "created");
+	runner_check("key import free --type aes-128 --mechanisms aes-gcm", 1, "other mechanisms");
+
+	runner_write("limited", "101112131415161718191a1b1c1d1e1f");
+	runner_check("key import limited --type aes-128 --mechanisms aes-gcm,aes-cbc", 0,
+	             "created");
+	runner_check("key import limited --type aes-128 --mechanisms aes-cbc,aes-gcm", 0,
+	             "present");
+	runner_check("key import limited --type aes-128 --mechanisms aes-gcm", 1,
+	             "other mechanisms");
+	runner_check("key import limited --type aes-128", 0, "present");
+	CHECK_EQUAL(fake_slot_count_stored(), 2);
 }
 
 static void import_takes_no_foreign_name_and_no_foreign_or_earlier_certificate(void)
@@ -260,6 +283,7 @@ static void copy_with_another_value_is_destroyed_or_reported(void)
 }
 
 TESTS_WITH("cli: import commands", NULL, end_case, SAY(imported_key_is_extractable_only_on_request),
+           SAY(repeated_import_fails_if_the_key_allows_other_mechanisms),
            SAY(import_takes_no_foreign_name_and_no_foreign_or_earlier_certificate),
            SAY(moved_key_is_never_readable_on_its_way),
            SAY(pin_of_the_source_goes_only_to_a_token_that_is_named),

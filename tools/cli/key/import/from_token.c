@@ -301,19 +301,6 @@ static void add_steps(const struct token_import *token, const char *kind, struct
 	}
 }
 
-static void describe_result(const struct token_import *token, struct import *import)
-{
-	const struct move_object *key = token->move.key;
-	bool is_extractable = key->remarks & REMARK_EXTRACTABLE;
-
-	add_steps(token, "certificate", import);
-	add_steps(token, "authority", import);
-
-	if (is_extractable != import->is_extractable)
-		import_say(import->notes, "the key was in the slot before, and stays %s",
-		           is_extractable ? "extractable" : "not extractable");
-}
-
 enum err token_import_store(struct token_import *token, struct import *import,
                             struct complaint *complaint)
 {
@@ -336,6 +323,9 @@ enum err token_import_store(struct token_import *token, struct import *import,
 	move_report_add_remarks(move, ~(unsigned)REMARK_EXTRACTABLE, import->notes);
 	if (err == ERR_OK)
 		err = check_outcomes(move, import, complaint);
+	if (err == ERR_OK)
+		err = import_check_extractable(import, move->key->remarks & REMARK_EXTRACTABLE,
+		                               complaint);
 	if (err != ERR_OK)
 		return err;
 
@@ -346,7 +336,8 @@ enum err token_import_store(struct token_import *token, struct import *import,
 	if (err != ERR_OK)
 		return err;
 
-	describe_result(token, import);
+	add_steps(token, "certificate", import);
+	add_steps(token, "authority", import);
 	if (renews)
 		err = import_store_certificates(import, move->target, import->label, complaint);
 	else if (import->chain.count)

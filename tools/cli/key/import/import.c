@@ -215,6 +215,72 @@ static enum err judge_placement(const struct import_round *round, struct complai
 	}
 }
 
+/* ---- a key that is present */
+
+static enum err refuse_difference(const struct import *import, const char *difference,
+                                  struct complaint *complaint)
+{
+	return complain(complaint, ERR_REFUSED,
+	                "%s: the slot has this key already, but not as this command asks: it %s, "
+	                "and an import does not change that; give the options of its first import, "
+	                "or destroy that key first",
+	                import->source, difference);
+}
+
+enum err import_check_extractable(const struct import *import, bool is_extractable,
+                                  struct complaint *complaint)
+{
+	if (is_extractable == import->is_extractable)
+		return ERR_OK;
+	return refuse_difference(import, is_extractable ? "is extractable" : "is not extractable",
+	                         complaint);
+}
+
+/* A list that is too long for the result counts as no limit. */
+static struct key_mechanisms read_mechanisms(const struct attribute_list *key)
+{
+	struct key_mechanisms mechanisms = { .count = 0 };
+	struct bytes value = attribute_list_bytes(key, CKA_ALLOWED_MECHANISMS);
+	if (value.size && value.size <= sizeof mechanisms.list) {
+		memcpy(mechanisms.list, value.data, value.size);
+		mechanisms.count = value.size / sizeof *mechanisms.list;
+	}
+	return mechanisms;
+}
+
+static enum err compare_protection(const struct import *import, const struct attribute_list *key,
+                                   struct complaint *complaint)
+{
+	bool is_extractable = attribute_list_bool(key, CKA_EXTRACTABLE, false);
+	if (import_check_extractable(import, is_extractable, complaint) != ERR_OK)
+		return ERR_REFUSED;
+	if (is_extractable && !attribute_list_bool(key, CKA_SENSITIVE, false))
+		return refuse_difference(import, "is not sensitive", complaint);
+
+	struct key_mechanisms asked = read_mechanisms(&import->key), allowed = read_mechanisms(key);
+	if (asked.count &&
+	    !(key_mechanisms_within(&allowed, &asked) && key_mechanisms_within(&asked, &allowed)))
+		return refuse_difference(import, "allows other mechanisms", complaint);
+	return ERR_OK;
+}
+
+/* A script goes on with the present key, so it must have the protection that was asked for. */
+static enum err check_present_key(const struct import_round *round, struct complaint *complaint)
+{
+	static const CK_ATTRIBUTE_TYPE types[] = { CKA_EXTRACTABLE, CKA_SENSITIVE,
+		                                   CKA_ALLOWED_MECHANISMS };
+	struct attribute_list key = { 0 };
+	CK_RV rv = key_session_read_each(round->session, round->placement.key->handle,
+	                                 KEY_TEMPLATE(types), &key);
+
+	enum err err = key_explain(rv, complaint, "%s: the key in the slot cannot be read",
+	                           round->import->source);
+	if (err == ERR_OK)
+		err = compare_protection(round->import, &key, complaint);
+	attribute_list_finish(&key);
+	return err;
+}
+
 /* ---- creating */
 
 void import_add_step(struct import *import, const char *object, bool is_created, X509 *certificate)
@@ -255,10 +321,6 @@ static enum err store_keys(struct import_round *round, struct complaint *complai
 	                !present, NULL);
 	if (import->public_key.count)
 		import_add_step(import, "public key", import->own_public != 0, NULL);
-	if (present && attribute_list_bool(&present->attributes, CKA_EXTRACTABLE, false) !=
-	                       import->is_extractable)
-		import_say(import->notes, "the key was in the slot before, and stays %s",
-		           import->is_extractable ? "not extractable" : "extractable");
 	return key_explain(rv, complaint,
 	                   "%s: the key is not stored yet, and the same command will complete it",
 	                   import->source);
@@ -289,7 +351,9 @@ static enum err run_round(struct import_round *round, struct complaint *complain
 	                           key_session_is_resident(round->session,
 	                                                   round->placement.key->handle);
 	import->step_count = 0;
-	if (import->name.has_key)
+	if (import->name.has_key && round->placement.key)
+		err = check_present_key(round, complaint);
+	if (import->name.has_key && err == ERR_OK)
 		err = store_keys(round, complaint);
 	return err == ERR_OK && !round->is_beaten && import->chain.count
 	               ? import_store_certificates(import, round->session, key_label, complaint)

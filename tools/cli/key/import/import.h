@@ -113,10 +113,16 @@ enum err import_explain_key(const struct import *import, CK_RV rv, struct compla
 
 /*
  * Creates those objects of the import that the slot does not have yet. import->changes reports the
- * certificates that were removed or moved, also after an error.
+ * certificates that were removed or moved, also after an error. Returns ERR_REFUSED if the slot
+ * has the key with another protection than the import asks for.
  */
 enum err import_store(struct import *import, const struct key_session *session,
                       struct complaint *complaint);
+
+/* Returns ERR_REFUSED, and names the difference, if the key in the slot `is_extractable` against
+ * the import's option. */
+[[nodiscard]] enum err import_check_extractable(const struct import *import, bool is_extractable,
+                                                struct complaint *complaint);
 
 void import_finish(struct import *import);
 
