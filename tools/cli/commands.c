@@ -36,6 +36,8 @@ const struct option_text command_option_texts[] = {
 	  "the version that gets the label; 0 for a key that another program created" },
 	{ "slot purge", "force", NULL, "also erase keys that are held after a partition" },
 	{ "cluster purge", "force", NULL, "also erase keys that are held after a partition" },
+	{ "key destroy", "force", NULL,
+	  "destroy a version although its successor is in no backup" },
 	{ "key wrap", "force", NULL,
 	  "wrap empty input; also wrap without a majority, perhaps under a version that was "
 	  "replaced or destroyed" },
@@ -303,7 +305,7 @@ const struct option_text command_option_texts[] = {
 	    "stop a key from encrypting, wrapping and signing", \
 	    KEY_NAMES " It still decrypts, unwraps and verifies.\nThe label of a master key " \
 	              "means all its versions.") \
-	ROW(key_destroy_run, PLAIN, "key destroy", "KEY", KEY_OPTIONS " version yes", \
+	ROW(key_destroy_run, PLAIN, "key destroy", "KEY", KEY_OPTIONS " force version yes", \
 	    "destroy a key, or a pair with its certificates", \
 	    KEY_NAMES " A master key with several versions needs --version.\n" \
 	              "Shows the last use and whether this can be undone, then asks. If the " \

@@ -173,7 +173,7 @@ class Commands:
             pass
 
     def destroy(self, key, version, route=PATIENT):
-        with self.record("destroy", key, route, "key", "destroy", key, "--version", str(number_of(version)), "--yes") as (event, _):
+        with self.record("destroy", key, route, "key", "destroy", key, "--version", str(number_of(version)), "--yes", "--force") as (event, _):
             event["version"] = version
 
     def list_versions(self, key=None, route=PATIENT, is_settled=False):

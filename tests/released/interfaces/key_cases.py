@@ -35,6 +35,7 @@ def run_master_keys(w):
     w.prepare(f"craton key list {ADMIN}")
     w.succeed(f"craton key show master --version 1 --json {SLOT}")
     w.succeed(f"craton key retire master --version 1 --json {SLOT}")
+    w.prepare(f"craton backup save successor.backup {ADMIN}")
     w.fail(f"craton key destroy master --version 1 {SLOT}", "no terminal")
     w.succeed(f"craton key destroy master --version 1 --yes --json {SLOT}")
     w.succeed(f"craton key list --json {ADMIN}")

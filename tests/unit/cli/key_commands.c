@@ -599,7 +599,7 @@ static void destruction_takes_only_the_version_that_was_named(void)
 	runner_check("key destroy master --yes", 1, "has 2 versions");
 	runner_check("key destroy master --version 1 --json", 2, "needs --yes");
 	CHECK_EQUAL(fake_slot_count_stored(), 2);
-	runner_check("key destroy master --version 1 --yes", 0, "is destroyed");
+	runner_check("key destroy master --version 1 --yes --force", 0, "is destroyed");
 	CU_ASSERT_TRUE(fake_slot->objects[1].is_destroyed && !fake_slot->objects[2].is_destroyed);
 }
 

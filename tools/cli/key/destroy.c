@@ -87,20 +87,24 @@ static enum err survey_versions(const struct key_session *session, const struct 
 	return key_explain(rv, complaint, "the versions of %s cannot be read", out->name.text);
 }
 
-static void warn_of_unsaved_successor(const struct key_session *session,
-                                      const struct version_survey *survey, FILE *out)
+static enum err check_successor(const struct key_session *session,
+                                const struct version_survey *survey, struct complaint *complaint)
 {
 	const struct key_version *successor = &survey->successor;
 	CK_ULONG state = CK_CRATON_BACKUP_UNKNOWN;
 	if (successor->number <= survey->highest_destroyed)
-		return;
+		return ERR_OK;
+
 	key_slot_get_backup_state(KEY_SLOT(session), successor->handle, &state);
-	if (state != CK_CRATON_BACKUP_HAS)
-		fprintf(out,
-		        "Version %" PRIu32
-		        ", which replaces it, %s in no backup. A restore would lose the files "
-		        "under that version; run `craton backup save` first.\n",
-		        successor->number, state == CK_CRATON_BACKUP_LACKS ? "is" : "may be");
+	if (state == CK_CRATON_BACKUP_HAS)
+		return ERR_OK;
+
+	return complain(
+		complaint, ERR_REFUSED,
+		"version %" PRIu32 ", which replaces it, %s in no backup, and a restore would "
+		"lose the files under that version; nothing was destroyed. An administrator "
+		"must save a backup first. If the key cannot wait, add --force",
+		successor->number, state == CK_CRATON_BACKUP_LACKS ? "is" : "may be");
 }
 
 static void warn_of_marked_versions(const struct key_session *session,
@@ -118,13 +122,6 @@ static void warn_of_marked_versions(const struct key_session *session,
 			        "decrypt their data.\n",
 			        key_describe_id(owner, false).text);
 	}
-}
-
-static void warn_of_losses(const struct key_session *session, const struct found_keys *keys,
-                           const struct version_survey *survey, FILE *out)
-{
-	warn_of_unsaved_successor(session, survey, out);
-	warn_of_marked_versions(session, keys, out);
 }
 
 /* Any client can fill the quota, which must not keep a key alive. */
@@ -220,16 +217,15 @@ static void print_key(const struct found_key *key)
 
 static enum err confirm_destruction(const struct options *options,
                                     const struct key_session *session,
-                                    const struct found_keys *keys,
-                                    const struct version_survey *survey, int64_t period_ms,
+                                    const struct found_keys *keys, int64_t period_ms,
                                     struct complaint *complaint)
 {
 	char question[128], subject[48] = "this key";
 	for (size_t i = 0; i < keys->count; i++)
 		print_key(&keys->list[i]);
-	warn_of_losses(session, keys, survey, stdout);
+	warn_of_marked_versions(session, keys, stdout);
 	if (period_ms)
-		printf("An administrator can undo this with `craton key undelete` until %s.\n",
+		printf("An administrator can undo this with `craton key undelete KEY` until %s.\n",
 		       key_describe_time(clock_wall_ms() + period_ms).text);
 	else
 		printf("This cannot be undone: the cluster's setting keep-destroyed is off.\n");
@@ -311,6 +307,8 @@ static enum err destroy_keys(const struct options *options, struct catalog *cata
 	struct key_session *session = &catalog->session;
 	struct version_survey survey;
 	int64_t period_ms = 0;
+	search->counts_open_twins = true;
+
 	enum err err = key_lookup(catalog, search, keys, complaint);
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
 		err = check_key(&keys->list[i], complaint);
@@ -318,14 +316,15 @@ static enum err destroy_keys(const struct options *options, struct catalog *cata
 		err = read_grace_period(session, &period_ms, complaint);
 	if (err == ERR_OK)
 		err = survey_versions(session, keys, &survey, complaint);
+	if (err == ERR_OK && !options->force)
+		err = check_successor(session, &survey, complaint);
 	if (err != ERR_OK)
 		return err;
 	read_histories(options, keys);
 	if (options->json)
-		warn_of_losses(session, keys, &survey, stderr);
-	err = options->json
-	              ? ERR_OK
-	              : confirm_destruction(options, session, keys, &survey, period_ms, complaint);
+		warn_of_marked_versions(session, keys, stderr);
+	err = options->json ? ERR_OK
+	                    : confirm_destruction(options, session, keys, period_ms, complaint);
 	if (err == ERR_OK)
 		err = destroy_confirmed(options, session, keys, &survey, complaint);
 	if (err == ERR_OK && options->json)

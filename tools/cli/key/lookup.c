@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "tools/cli/key/describe.h"
 #include "common/messages/bytes.h"
+#include "tools/cli/slot/slots.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -206,6 +207,66 @@ static void keep_keys(struct found_keys *keys, bool (*is_kept)(const struct key_
 	keys->count = kept;
 }
 
+static enum err add_open_twin(void *context, struct key_object *object, struct complaint *complaint)
+{
+	struct found_keys *twins = context;
+	CK_OBJECT_CLASS class = key_object_class(object);
+	if (class != CKO_SECRET_KEY && class != CKO_PRIVATE_KEY)
+		return ERR_OK;
+	return add_key(twins, object, complaint);
+}
+
+static enum err find_open_twins(const struct lookup *lookup, struct found_keys *twins,
+                                struct complaint *complaint)
+{
+	const struct key_search *search = lookup->search;
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < search->name->filter_count; i++) {
+		struct key_template template;
+		key_name_fill_template(search->name, i, &template);
+		template.attributes[template.count] = (CK_ATTRIBUTE)KEY_ATTRIBUTE_BOOL(CKA_PRIVATE,
+		                                                                       false);
+
+		const struct catalog_query query = { search->slot, template.attributes,
+			                             template.count + 1, false,
+			                             PUBLIC_MATCHES_MAX };
+		err = catalog_walk(lookup->catalog, &query, add_open_twin, twins, complaint);
+	}
+	return err;
+}
+
+static enum err read_requires_login(struct key_session *session, bool *requires_login,
+                                    struct complaint *complaint)
+{
+	Craton__Reply *reply = nullptr;
+	enum err err = slots_fetch(&session->settings.client, &reply, complaint);
+	if (err == ERR_OK) {
+		const Craton__SlotInfo *slot = slot_with_id(reply->slot_list, session->slot);
+		*requires_login = slot && slot->requires_login;
+	}
+
+	reply_free(reply);
+	return err;
+}
+
+/* Adds the keys of the name that can be used without a login. In a slot where any client may store
+ * such a key, it must not keep the real one from being retired or destroyed. */
+static enum err add_open_twins(struct lookup *lookup, struct complaint *complaint)
+{
+	struct found_keys twins = {};
+	bool requires_login = false;
+
+	enum err err = find_open_twins(lookup, &twins, complaint);
+	if (err == ERR_OK && twins.count)
+		err = read_requires_login(&lookup->catalog->session, &requires_login, complaint);
+
+	for (size_t i = 0; err == ERR_OK && requires_login && i < twins.count; i++)
+		err = add_match(lookup, &twins.list[i].parts[0].object, complaint);
+
+	found_keys_finish(&twins);
+	return err;
+}
+
 static enum err find_matches(struct lookup *lookup, struct complaint *complaint)
 {
 	const struct key_name *name = lookup->search->name;
@@ -218,6 +279,8 @@ static enum err find_matches(struct lookup *lookup, struct complaint *complaint)
 	err = walk_filters(lookup, 0, true, complaint);
 	if (err == ERR_OK && may_have_renamed(lookup))
 		err = walk_renamed(lookup, complaint);
+	if (err == ERR_OK && lookup->keys->count && lookup->search->counts_open_twins)
+		err = add_open_twins(lookup, complaint);
 	if (err == ERR_OK && !lookup->keys->count)
 		err = walk_filters(lookup, 0, false, complaint);
 	if (err == ERR_OK && !lookup->keys->count && !lookup->others.count) {

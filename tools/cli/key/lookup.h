@@ -97,6 +97,13 @@ struct key_search {
 
 	/* If true, and the name fits a resident key, the keys that are not resident are ignored. */
 	bool prefers_resident;
+
+	/*
+	 * If true, secret and private keys without CKA_PRIVATE match beside those that have it,
+	 * provided that only a client with the PIN can store objects in the slot. The catalog must
+	 * be a module.
+	 */
+	bool counts_open_twins;
 };
 
 /*

@@ -114,6 +114,7 @@ static enum err retire_keys(const struct options *options, struct catalog *catal
 {
 	bool has_changed = false;
 	search->takes_versions = true;
+	search->counts_open_twins = true;
 	enum err err = key_lookup(catalog, search, keys, complaint);
 	for (size_t i = 0; err == ERR_OK && i < keys->count; i++)
 		err = check_key(&keys->list[i], complaint);

@@ -158,7 +158,7 @@ static void print_history(const struct found_key *key)
 	const char *end = owner->is_used_since ? "it is purged, because a member has used it since"
 	                                       : "all members know of the destruction";
 	if (owner->is_destroyed)
-		printf("%-12s%s; `craton key undelete` brings it back until %s\n",
+		printf("%-12s%s; `craton key undelete KEY` brings it back until %s\n",
 		       "destroyed:", key_describe_time(owner->destroyed_ms).text,
 		       owner->expires_ms ? key_describe_time(owner->expires_ms).text : end);
 }

@@ -89,7 +89,8 @@ static void advise_conversion(const struct key_object *owner)
 	         (const char *)key_object_name(owner).data);
 	fprintf(stderr,
 	        "craton: Java cannot open a slot in which several versions have one label; after "
-	        "the undelete, `craton key convert %s` renames all but the newest\n",
+	        "the undelete, a client with all rights and the slot's PIN renames all but the "
+	        "newest with `craton -c FILE key convert %s`\n",
 	        shell_word_quote(name).text);
 }
 

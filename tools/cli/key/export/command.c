@@ -126,7 +126,7 @@ void export_put_key(const struct exported_key *key, enum record_state record)
 void export_advise_destruction(const struct exported_key *key, FILE *out)
 {
 	fprintf(out,
-	        "The key is still in slot %lu. When the copy is in use, `craton key destroy` "
+	        "The key is still in slot %lu. When the copy is in use, `craton key destroy KEY` "
 	        "removes it there.\n",
 	        key->session->slot);
 }

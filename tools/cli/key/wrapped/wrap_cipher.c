@@ -50,7 +50,7 @@ static enum err explain_decryption(const struct key_session *session, CK_RV rv, 
 		return complain(
 			complaint, ERR_NOT_FOUND,
 			"slot %lu \"%s\" has no master key with its id %s; choose its slot with "
-			"--slot, or see `craton key undelete`. "
+			"--slot, or an administrator runs `craton key undelete KEY`. "
 			"Or the cluster was restored from a backup that is older than the key",
 			session->slot, session->slot_label, key_id_format(&file->id).text);
 	if (rv == MASTER_OTHER_KEY)
