@@ -1,13 +1,13 @@
 #include "store/cluster/superseded.h"
 #include "store/parts.h"
 #include "store/transfer/refounding.h"
+#include <limits.h>
 
 static bool is_removal(const Craton__SlotAccessEdit *edit)
 {
 	return !edit->n_added && (edit->is_removed || !*edit->name);
 }
 
-/* A new kind of event is refused unless it is listed here. */
 static bool is_permitted(const Craton__Event *event)
 {
 	switch (event->change_case) {
@@ -33,9 +33,26 @@ static bool is_permitted(const Craton__Event *event)
 	case CRATON__EVENT__CHANGE_SLOT_ACCESS_EDITED:
 		return is_removal(event->slot_access_edited);
 
-	default:
-		return false;
+	case CRATON__EVENT__CHANGE_OBJECT_CREATED:
+	case CRATON__EVENT__CHANGE_OBJECT_UPDATED:
+	case CRATON__EVENT__CHANGE_OBJECT_DESTROYED:
+	case CRATON__EVENT__CHANGE_SLOT_CREATED:
+	case CRATON__EVENT__CHANGE_TOKEN_INITIALISED:
+	case CRATON__EVENT__CHANGE_PIN_SET:
+	case CRATON__EVENT__CHANGE_SO_PIN_RESET:
+	case CRATON__EVENT__CHANGE_SLOT_ACCESS_SET:
+	case CRATON__EVENT__CHANGE_SLOT_REMOVED:
+	case CRATON__EVENT__CHANGE_SLOT_SET:
+	case CRATON__EVENT__CHANGE_UNDELETE:
+	case CRATON__EVENT__CHANGE_PURGE:
+	case CRATON__EVENT__CHANGE_CERTIFICATE_FORGET:
+	case CRATON__EVENT__CHANGE_APPROVER_SET:
+	case CRATON__EVENT__CHANGE_KEYS_ATTACHED:
+	case CRATON__EVENT__CHANGE__NOT_SET:
+	case INT_MAX: /* protobuf-c's last value of each enum */
+		break;
 	}
+	return false;
 }
 
 enum err superseded_judge_event(struct directory *directory, const Craton__Event *event,
