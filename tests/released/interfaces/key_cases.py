@@ -78,7 +78,8 @@ def run_slot_changes(w):
     w.prepare(f"craton cluster set keep-destroyed 1d {ADMIN}")
     w.await_output(STATUS, "next_period_ms").record(when="a shorter period waits")
     w.fail(f"craton slot undelete third --number 999999 {ADMIN}")
-    w.names["number"] = w.succeed(f"craton slot list --json {ADMIN}", "for its number").split('"number":')[1].split(",")[0].rstrip("}]\n")
+    kept = json.loads(w.succeed(f"craton slot list --json {ADMIN}", "for its number"))["destroyed"]
+    w.names["number"], = (slot["number"] for slot in kept if slot["label"] == "third")
     w.succeed(f"craton slot undelete third --number {{number}} --json --label fourth {ADMIN}")
     w.succeed(f"craton slot list --json {ADMIN}", "a slot has limits")
     w.succeed(f"craton slot purge fourth --json {SOCKET} {ADMIN}")
