@@ -5,7 +5,8 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 REQUEST, REPLY = 1, 2
-HELLO = b"\x52\x02\x08\x01"
+# Hello, with the protocol 1 and a version, without which a node refuses it.
+HELLO = b"\x52\x0a" + b"\x08\x01" + b"\xfa\x05\x050.6.0"
 # MemberList, and field 1000, which no node knows, with 60 MiB.
 LARGE = b"\xc2\x04\x00" + b"\xc2\x3e\x80\x80\x80\x1e" + bytes(60 << 20)
 
