@@ -268,30 +268,27 @@ static enum err take_keys(struct admin *admin, const struct options *options,
 	return err;
 }
 
-/* If the answer is carried by hand, this command does not learn whether the token has imported it.
- * That is no error. */
+/* The record is left to the operator if the answer is carried by hand, or if the cluster has no
+ * majority. Neither is an error, because a recovery needs the keys in just that state. */
 static enum err note_spare(struct admin *admin, Craton__SpareToken *spare,
                            struct complaint *complaint)
 {
-	struct complaint why = { "" };
-	struct path advice = path_format("craton spare add %s --label %s --serial %s", spare->name,
-	                                 shell_word_quote(spare->label).text,
-	                                 shell_word_quote(spare->serial).text);
-	if (!armour_await_enrolled()) {
-		fprintf(stderr,
-		        "The cluster does not know of spare token %s (the enrolment was not "
-		        "confirmed). If it is enrolled, run: %s\n",
-		        spare->name, advice.text);
+	struct complaint why = { "the enrolment was not confirmed" };
+	enum err err = armour_await_enrolled() ? spare_set(admin, spare, false, &why) : ERR_CLOSED;
+	if (err == ERR_OK) {
+		fprintf(stderr, "The cluster knows spare token %s from now on.\n", spare->name);
 		return ERR_OK;
 	}
 
-	enum err err = spare_set(admin, spare, false, &why);
-	if (err != ERR_OK)
-		return complain(complaint, err,
-		                "spare token %s is enrolled, but not recorded (%s). Run: %s",
-		                spare->name, why.text, advice.text);
+	if (!retry_is_transient(err))
+		return complain(complaint, err, "spare token %s is enrolled, but not recorded: %s",
+		                spare->name, why.text);
 
-	fprintf(stderr, "The cluster knows spare token %s from now on.\n", spare->name);
+	fprintf(stderr,
+	        "The cluster does not know of spare token %s (%s). If it is enrolled, run: craton "
+	        "spare add %s --label %s --serial %s\n",
+	        spare->name, why.text, spare->name, shell_word_quote(spare->label).text,
+	        shell_word_quote(spare->serial).text);
 	return ERR_OK;
 }
 
