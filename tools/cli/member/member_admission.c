@@ -5,6 +5,7 @@
 #include "common/base/terminal/prompt.h"
 #include "tools/cli/member/member.h"
 #include "common/messages/bytes.h"
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -152,6 +153,8 @@ static enum err request_admission(struct admission_task *admission,
 		return err;
 
 	struct secret *pin = own_pin ? own_pin : task->sponsor_pin;
+	assert(pin);
+
 	Craton__MemberAdmit body = CRATON__MEMBER_ADMIT__INIT;
 	body.name = wire_text(admission->name);
 	body.transport_key = met->transport_key;
