@@ -154,7 +154,7 @@ static void describe_states(struct kmip_copy *copy, const struct import_job *job
 		advice = "revoke the copy too, with `craton-kmip revoke --compromised`";
 	else if (job->stored_state == KMIP_PRE_ACTIVE)
 		advice = "remove the copy with `craton-kmip destroy`, and repeat the import with "
-		         "--yes";
+			 "--yes";
 	else if (job->given_state > job->stored_state)
 		advice = "revoke the copy too, with `craton-kmip revoke`";
 

@@ -198,9 +198,9 @@ static const struct {
 		"it is in escrow for another recipient; repeat this command with "
 		"its label, and with its own recipient as --escrow",
 	[DUE_UNKNOWN_RECIPIENT].text = "it is in escrow, but does not tell for which recipient; "
-	                               "copy its present escrow file "
+				       "copy its present escrow file "
 				       "into the folder. If you are sure of the recipient, repeat "
-	                               "this command once with its "
+				       "this command once with its "
 				       "label and --force instead",
 	[DUE_EXHAUSTED].text =
 		"it has the highest version that there can be; create a key with another label",

@@ -183,7 +183,7 @@ enum err wrap_encrypt(const struct key_session *session, const char *name,
 			"the result was discarded, because it does not unwrap: %s",
 			rv == MASTER_GARBLED
 				? "it gives other bytes or none; `craton key show LABEL` has the "
-		                  "key's "
+				  "key's "
 				  "uses, and `craton status` shows whether the tokens differ"
 				: "its key has just been destroyed");
 	return key_explain(rv, complaint, "the key \"%s\" cannot encrypt %zu bytes with AES-GCM",
