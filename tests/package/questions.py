@@ -10,6 +10,7 @@ ANNOUNCING_WORDS = (
     (r"^Code", r"\bcodes?\b"),
     (r"^Share", r"\bshares\b"),
     (r"\[later\]", r"settings that you must decide"),
+    (r"^Keep destroyed keys", r"destroyed keys"),
     (r"^Require a login", r"\blogin\b"),
     (r"^Set a quota", r"\bquota\b"),
     (r"^User who starts", r"\buser\b(?! PIN)"),

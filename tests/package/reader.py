@@ -45,6 +45,8 @@ class Reader:
             return self.find_shown(match[1], CODE) + "\n"
         if question.startswith(("Require a login", "Set a quota", "User who starts", "Is the application a server")):
             return "\n"
+        if question.startswith("Keep destroyed keys so that"):    # the previous release's init, in the test `upgrade`
+            return "\n"
         if question.endswith("[later]: "):
             return "\n"
         if "PIN" in question:
