@@ -17,7 +17,7 @@ cratond() { "$CRATON_BUILD/cratond" "$@" --dir nodes --authority authority --lis
 """
 FIRST_SIGNATURE = """
 craton() { "$CRATON_BUILD/craton" -c authority/admin.conf "$@"; }
-craton slot create --label ca --pin-file slot.pin --so-pin-file slot.pin
+craton slot create --label ca --allow everyone --pin-file slot.pin --so-pin-file slot.pin
 "$CRATON_BUILD/cratond" -c nodes/a/cratond.conf offer pkcs11: --slot ca
 craton key attach --all --slot ca
 printf '[member a]\\naddress = unix:%s/nodes/a/socket\\n' "$PWD" >craton.conf
