@@ -112,7 +112,8 @@ is_encrypted_with() {
 }
 await_tablespaces() { until_true "all tablespaces follow master version $1" is_encrypted_with $((2 * $1 - 1)); }
 get_master_id() { cut -d ' ' -f 2 keys/wrapped; }
-destroy_master() { craton key destroy --yes "$1"; }
+# Most tests take no backup of the cluster, so the successor is in none.
+destroy_master() { craton key destroy --yes --force "$1"; }
 
 await_check() {
 	local count
