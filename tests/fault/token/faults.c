@@ -218,6 +218,14 @@ bool faults_count_result(struct token_result result, enum wrong_effect effect)
 	return is_wrong;
 }
 
+void faults_uncount_result(void)
+{
+	pthread_mutex_lock(&lock);
+	if (results_counted)
+		results_counted--;
+	pthread_mutex_unlock(&lock);
+}
+
 static void report_function(const char *suffix, enum function function)
 {
 	char path[PATH_MAX];

@@ -70,6 +70,8 @@ struct token_result {
 };
 /* Counts a result that could have this effect. Returns whether it is to be wrong. */
 bool faults_count_result(struct token_result result, enum wrong_effect effect);
+/* Takes back the count of a result that could not be made wrong, so that the next one is. */
+void faults_uncount_result(void);
 /* Adds a line to CONTROL.wrong. */
 void faults_report_wrong(enum function function);
 /* Adds a line to CONTROL.calls. */

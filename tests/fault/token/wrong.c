@@ -353,6 +353,9 @@ static CK_RV wrong_C_WrapKey(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 		    CKR_OK) {
 			*size = capacity;
 			faults_report_wrong(result.function);
+		} else {
+			/* Some keys of the node's own threads have no substitute that fits. */
+			faults_uncount_result();
 		}
 		inner->C_DestroyObject(session, other);
 	}
