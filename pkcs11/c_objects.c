@@ -76,7 +76,7 @@ static void take_released_copies(struct session *session, const struct own_copie
 		return;
 
 	for (size_t i = 0; i < copies->count; i++) {
-		/* The key is destroyed even if another thread has changed this copy meanwhile. */
+		/* The key is destroyed even if another thread has just changed this copy. */
 		(void)objects_carry_changed(session->library->objects, copies->objects[i],
 		                            reply->created->carried[i], reply->index);
 		reply->created->carried[i] = nullptr;

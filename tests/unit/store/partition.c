@@ -185,7 +185,7 @@ static void key_is_held_outside_the_quota_until_each_member_has_confirmed(void)
 	CU_ASSERT_FALSE(is_tick_due());
 	CHECK_EQUAL(read_usage(), 0);
 
-	/* A new quota counts anew. */
+	/* Setting a quota counts the objects again. */
 	create_key(3, "living", CKO_SECRET_KEY);
 	set_quota(0);
 	set_quota(10);
