@@ -215,6 +215,8 @@ static CK_RV note_time(struct context *context, int64_t taken_ms, uint64_t index
 	snprintf(text, sizeof text, "%" PRId64, taken_ms);
 	setting_event_init(&event, SETTING_BACKUP, text, strlen(text));
 	event.change.backup_index = index;
+	if (directory_level(context->node->directory) >= SECOND_BACKUP_LEVEL)
+		event.change.replaced_index = context->request->backup_end->replaced_index;
 
 	if (context->request->backup_end->is_follower)
 		return propose_for_follower(context, &event.event);

@@ -121,8 +121,9 @@ static enum err read_second_index(struct database *database, struct backup_mark 
 }
 
 /* Records the latest backup that is believed to exist as the second one, before a new backup takes
- * its place in `mark`. */
-static enum err write_second_index(struct directory *directory, struct backup_mark *mark)
+ * its place in `mark`. There is no second one if the new backup has replaced its file. */
+static enum err write_second_index(struct directory *directory, struct backup_mark *mark,
+                                   uint64_t replaced_index)
 {
 	if (directory->level < SECOND_BACKUP_LEVEL)
 		return ERR_OK;
@@ -131,18 +132,20 @@ static enum err write_second_index(struct directory *directory, struct backup_ma
 	if (err != ERR_OK)
 		return err;
 
-	return table_setting_write_numbers(directory, SETTING_SECOND_BACKUP, &mark->kept_index, 1);
+	uint64_t index = mark->kept_index > replaced_index ? mark->kept_index : 0;
+	return table_setting_write_numbers(directory, SETTING_SECOND_BACKUP, &index, 1);
 }
 
-static enum err note_backup(struct directory *directory, uint64_t index)
+static enum err note_backup(struct directory *directory, const Craton__SettingChanged *report)
 {
+	uint64_t index = report->backup_index;
 	struct backup_mark mark;
 	enum err err = read_mark(&directory->writer, &mark);
 	if (err != ERR_OK || index <= mark.backup_index || index < mark.first_index ||
 	    index >= directory->index)
 		return err;
 
-	err = write_second_index(directory, &mark);
+	err = write_second_index(directory, &mark, report->replaced_index);
 	if (err != ERR_OK)
 		return err;
 
@@ -232,7 +235,7 @@ enum err backup_mark_note_event(struct directory *directory, const Craton__Event
 
 	if (event->change_case == CRATON__EVENT__CHANGE_SETTING_CHANGED &&
 	    strcmp(event->setting_changed->name, SETTING_BACKUP) == 0)
-		return note_backup(directory, event->setting_changed->backup_index);
+		return note_backup(directory, event->setting_changed);
 	return is_change(directory, event) ? note_change(directory) : ERR_OK;
 }
 

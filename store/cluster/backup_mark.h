@@ -39,8 +39,8 @@ struct backup_mark {
 	uint64_t kept_index;
 
 	/* The log index of the backup before the latest one, which remains if the latest is lost
-	 * unnoticed. It is recorded from SECOND_BACKUP_LEVEL on. 0 if there is none, and while the
-	 * latest backup may be lost. */
+	 * unnoticed. It is recorded from SECOND_BACKUP_LEVEL on. 0 if there is none, if the
+	 * latest backup has replaced it, and while the latest backup may be lost. */
 	uint64_t second_index;
 };
 

@@ -54,8 +54,7 @@ static void undelete_number(uint64_t number, bool is_slot)
 	CHECK_EQUAL(world_do(&world, &event, NULL), OUTCOME_DONE);
 }
 
-/* A backup that was taken now. With index 0 only its time is known. */
-static void record_backup(uint64_t index)
+static void record_replacing_backup(uint64_t index, uint64_t replaced_index)
 {
 	char name[] = SETTING_BACKUP, text[24];
 	Craton__SettingChanged change = CRATON__SETTING_CHANGED__INIT;
@@ -65,9 +64,16 @@ static void record_backup(uint64_t index)
 		(size_t)snprintf(text, sizeof text, "%" PRId64, world.time_ms), (uint8_t *)text
 	};
 	change.backup_index = index;
+	change.replaced_index = replaced_index;
 	event.change_case = CRATON__EVENT__CHANGE_SETTING_CHANGED;
 	event.setting_changed = &change;
 	CHECK_EQUAL(world_do(&world, &event, NULL), OUTCOME_DONE);
+}
+
+/* A backup that was taken now. With index 0 only its time is known. */
+static void record_backup(uint64_t index)
+{
+	record_replacing_backup(index, 0);
 }
 
 static struct backup_mark read_mark(void)
@@ -406,6 +412,23 @@ static void second_backup_is_recorded_only_behind_the_gate(void)
 	world_end(&world);
 }
 
+static void backup_that_replaces_the_latest_is_no_second_one(void)
+{
+	begin_at_level("7");
+	create_key(1);
+	record_backup(world.index);
+	record_replacing_backup(world.index, read_mark().backup_index);
+	CHECK_EQUAL(find_state(1), HAS);
+	CHECK_EQUAL(find_second_state(1), UNKNOWN);
+
+	/* Two files are written in turn. */
+	uint64_t first_file = read_mark().backup_index;
+	record_backup(world.index);
+	record_replacing_backup(world.index, first_file);
+	CHECK_EQUAL(find_second_state(1), HAS);
+	world_end(&world);
+}
+
 static void repeated_lost_or_restored_backup_does_not_count_twice(void)
 {
 	begin_at_level("7");
@@ -430,6 +453,7 @@ static void repeated_lost_or_restored_backup_does_not_count_twice(void)
 }
 
 TESTS("store backup mark", SAY(second_backup_is_recorded_only_behind_the_gate),
+      SAY(backup_that_replaces_the_latest_is_no_second_one),
       SAY(repeated_lost_or_restored_backup_does_not_count_twice),
       SAY(object_is_compared_by_its_creation_and_last_change),
       SAY(index_stays_within_the_gate_and_the_log_and_never_goes_back),

@@ -74,6 +74,23 @@ static enum err fetch_from_another(struct backup_fetch *fetch, struct backup_con
 	return err;
 }
 
+/* Returns the highest index that a backup can have which the one with `head` is about to replace.
+ * The cluster must not count the two as two backups. */
+static uint64_t find_replaced_index(const struct save *save, const Craton__BackupHead *head)
+{
+	struct backup_reader *reader = nullptr;
+	if (save->keep == 1)
+		return head->index;
+	if (!save->options->force ||
+	    backup_reader_open(save->file.path, &reader, &(struct complaint){ "" }) != ERR_OK)
+		return 0;
+
+	const Craton__BackupHead *replaced = backup_reader_head(reader);
+	uint64_t index = replaced->era == head->era ? replaced->index : 0;
+	backup_reader_close(reader);
+	return index;
+}
+
 static enum err fetch(struct save *save, struct backup_fetch *fetch,
                       struct backup_contents *contents, struct complaint *complaint)
 {
@@ -89,10 +106,14 @@ static enum err fetch(struct save *save, struct backup_fetch *fetch,
 
 	if (backup_fetch_leave_member(fetch, err))
 		err = fetch_from_another(fetch, contents, complaint);
-	if (err == ERR_OK && *fetch->setback.text)
+	if (err != ERR_OK)
+		return err;
+
+	if (*fetch->setback.text)
 		fprintf(stderr, "craton: warning: an attempt has failed: %s\n",
 		        fetch->setback.text);
-	return err == ERR_OK ? backup_file_complete(&save->file, complaint) : err;
+	fetch->replaced_index = find_replaced_index(save, contents->head);
+	return backup_file_complete(&save->file, complaint);
 }
 
 /* The backup is good whether the cluster notes its time or not. */

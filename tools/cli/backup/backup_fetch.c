@@ -329,6 +329,7 @@ enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *
 		body.taken_ms = head->taken_ms;
 		body.index = head->index;
 		body.era = head->era;
+		body.replaced_index = fetch->replaced_index;
 	}
 	request->request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
 	const struct client_member *holder = fetch->connection.member;

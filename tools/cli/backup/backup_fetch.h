@@ -67,6 +67,9 @@ struct backup_fetch {
 
 	/* True for `craton backup follow`. It retries by itself, so backup_fetch_read does not. */
 	bool is_follower;
+
+	/* BackupEnd.replaced_index. The caller sets it before backup_fetch_end. */
+	uint64_t replaced_index;
 };
 
 /*
