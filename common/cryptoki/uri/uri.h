@@ -1,8 +1,9 @@
 /* PKCS#11 URIs (RFC 7512): the one parser, the comparison with a token, and the writer.
  *
  * No attribute is skipped in silence. A caller selects by some attributes, and passes the rest to
- * uri_check_skipped. If that fails, a destructive command or a new offer is refused, and any other
- * caller warns. No complaint repeats a value, which might be a PIN.
+ * uri_check_skipped. If that fails, the command is refused, unless it cannot take the wrong key or
+ * must stay possible, such as an unwrap. It then warns. No complaint repeats a value, which might
+ * be a PIN.
  *
  * p11-kit's parser does not serve, because it reads "object=root ca" as "rootca", and does not
  * report a repeated attribute or an unknown one in the query. */
