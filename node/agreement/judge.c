@@ -224,8 +224,7 @@ void route_classify(const struct question_call *call, bool is_trial, struct rout
 	                     call->mechanism->raw.len;
 	out->has_plain_parameter = out->has_parameter &&
 	                           !option_list_for_use(call->mechanism, call->use);
-	out->has_token_key = attribute_is_true(call->key, CKA_TOKEN) ||
-	                     attribute_list_get(call->key, CKA_CRATON_COPY_SOURCE);
+	out->has_token_key = key_is_stored_or_copy(call->key);
 
 	question_classify(call, &shown);
 	if (shown.count)

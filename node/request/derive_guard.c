@@ -1,5 +1,7 @@
 #include "node/request/derive_guard.h"
+#include "backend/key/make/peer_value.h"
 #include "common/base/log/log.h"
+#include "common/cryptoki/key/key_state.h"
 #include "common/cryptoki/mechanism/copying.h"
 #include "node/proof/proof_view.h"
 #include "node/rules/derivation.h"
@@ -53,11 +55,21 @@ static void log_refusal(const struct context *context, const char *reason)
 		         context->request->slot, context->client->name, reason, untold);
 }
 
+/* A stored key meets many peers, who could each learn some of its bits. */
+static bool is_exposed_to_peers(const Craton__Object *key, const Craton__Mechanism *mechanism)
+{
+	struct attribute_list attributes = object_list(key);
+
+	return mechanism->type == CKM_DH_PKCS_DERIVE && key_is_stored_or_copy(&attributes) &&
+	       peer_value_may_reveal(key);
+}
+
 CK_RV derive_guard_check_use(struct context *context, const Craton__Object *key)
 {
 	const Craton__Request *request = context->request;
-	enum derivation_verdict verdict = derivation_judge_use(key, request->derive_key->mechanism);
-	if (verdict == DERIVATION_ALLOWED)
+	const Craton__Mechanism *mechanism = request->derive_key->mechanism;
+	enum derivation_verdict verdict = derivation_judge_use(key, mechanism);
+	if (verdict == DERIVATION_ALLOWED && !is_exposed_to_peers(key, mechanism))
 		return CKR_OK;
 	if (verdict == DERIVATION_REFUSED) {
 		log_refusal(context, "the mechanism could reveal the key");
@@ -73,7 +85,11 @@ CK_RV derive_guard_check_use(struct context *context, const Craton__Object *key)
 	if (!slot.limits.refuses_copying)
 		return CKR_OK;
 
-	log_refusal(context, "the slot has --copying-mechanisms refuse");
+	if (verdict == DERIVATION_BY_SETTING)
+		log_refusal(context, "the slot has --copying-mechanisms refuse");
+	else
+		log_refusal(context, "the order of the key's group is unknown, and the slot has "
+		                     "--copying-mechanisms refuse");
 	return CKR_KEY_FUNCTION_NOT_PERMITTED;
 }
 
@@ -93,20 +109,27 @@ CK_RV derive_guard_apply_change(struct context *context, const Craton__Object *b
 
 /* ---- `craton checkup` */
 
+static enum err count_in_slot(struct directory *directory, Craton__CopyingOffer offer,
+                              Craton__SlotInfo *slot)
+{
+	enum err err = directory_count_objects(directory, slot->slot, CKO_PRIVATE_KEY,
+	                                       peer_value_may_reveal, &slot->exposed_dh_keys);
+	if (err != ERR_OK || offer != CRATON__COPYING_OFFER__COPYING_OFFERED)
+		return err;
+
+	return directory_count_objects(directory, slot->slot, CKO_SECRET_KEY,
+	                               derivation_exposes_key, &slot->exposed_keys);
+}
+
 enum err derive_guard_count_exposed(struct node *node, Craton__SlotListReply *list)
 {
 	struct proof_view *view;
 	enum err err = read_records(node, &view);
 	list->copying = view ? find_offer(view) : CRATON__COPYING_OFFER__COPYING_UNKNOWN;
 	proof_view_free(view);
-	if (err != ERR_OK || list->copying != CRATON__COPYING_OFFER__COPYING_OFFERED)
-		return err;
 
-	for (size_t i = 0; err == ERR_OK && i < list->n_list; i++) {
-		Craton__SlotInfo *slot = list->list[i];
-		if (!slot->refuses_copying)
-			err = directory_count_objects(node->directory, slot->slot, CKO_SECRET_KEY,
-			                              derivation_exposes_key, &slot->exposed_keys);
-	}
+	for (size_t i = 0; err == ERR_OK && i < list->n_list; i++)
+		if (!list->list[i]->refuses_copying)
+			err = count_in_slot(node->directory, list->copying, list->list[i]);
 	return err;
 }

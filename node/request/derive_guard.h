@@ -1,5 +1,8 @@
 /* Applies the rules of node/rules/derivation.h to requests. It supplies the facts that those rules
- * lack: the slot's setting, the cluster's level, and the mechanisms of the members' tokens. */
+ * lack: the slot's setting, the cluster's level, and the mechanisms of the members' tokens.
+ *
+ * The slot's setting also decides about a stored Diffie-Hellman key whose group has no known order
+ * (backend/key/make/peer_value.h). Only earlier releases have created such keys. */
 #pragma once
 #include "node/request/context.h"
 
@@ -12,7 +15,6 @@ CK_RV derive_guard_check_use(struct context *context, const Craton__Object *key)
 CK_RV derive_guard_apply_change(struct context *context, const Craton__Object *before,
                                 struct attribute_list *after);
 
-/* Sets list->copying, and `exposed_keys` of each slot in the list, for `craton checkup`. If a token
- * has a copying mechanism, this reads all secret keys of the slots that allow it. It also works on
- * a witness. */
+/* Sets list->copying, and each slot's `exposed_keys` and `exposed_dh_keys`, for `craton checkup`.
+ * It reads the keys of the slots that allow the copying mechanisms, and also works on a witness. */
 enum err derive_guard_count_exposed(struct node *node, Craton__SlotListReply *list);

@@ -19,14 +19,9 @@ static bool is_stored(const struct attribute_list *object)
 	return attribute_list_bool(object, CKA_TOKEN, false);
 }
 
-static bool is_stored_or_copy(const struct attribute_list *object)
-{
-	return is_stored(object) || attribute_list_get(object, CKA_CRATON_COPY_SOURCE);
-}
-
 bool rights_protect(enum rights rights, const struct attribute_list *object)
 {
-	return rights != RIGHTS_ALL && rules_has_secret(object) && is_stored_or_copy(object);
+	return rights != RIGHTS_ALL && rules_has_secret(object) && key_is_stored_or_copy(object);
 }
 
 /* ---- calls that reveal the key, which need all rights */
@@ -65,7 +60,7 @@ static bool reveals_key(const struct key_call *call)
 static bool reveals_unextractable_key(const struct key_call *call)
 {
 	return call->row.type == CKM_POLY1305 && call->use == CKF_SIGN &&
-	       is_stored_or_copy(&call->key) && !attribute_is_true(&call->key, CKA_EXTRACTABLE);
+	       key_is_stored_or_copy(&call->key) && !attribute_is_true(&call->key, CKA_EXTRACTABLE);
 }
 
 /* ---- calls that could decrypt, which the rights `sign` do not allow */

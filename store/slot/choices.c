@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "common/messages/unpacking.h"
 #include "store/parts.h"
+#include "store/sql/search.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -119,8 +120,8 @@ static enum err take_trail(struct directory *directory)
 
 /* ---- The copying mechanisms */
 
-/* The derivations that slot_limits.refuses_copying never affects. The list decides the outcome of
- * a log entry, so it must not change. */
+/* The derivations that slot_limits.refuses_copying does not affect in a slot without CKK_DH keys.
+ * The list decides the outcome of a log entry, so it must not change. */
 static const CK_MECHANISM_TYPE unaffected_derivations[] = {
 	CKM_DH_PKCS_DERIVE,
 	CKM_X9_42_DH_DERIVE,
@@ -175,12 +176,31 @@ static enum err count_token(void *context, const char *, const struct bytes *val
 	return ERR_OK;
 }
 
+/* The refusal stops the Diffie-Hellman keys of some groups (node/request/derive_guard.h). */
+static enum err find_dh_key(struct directory *directory, uint32_t slot, bool *is_found)
+{
+	uint8_t value[CANONICAL_ULONG_SIZE];
+	canonical_put(value, CKK_DH);
+	struct search_key key = { CKA_KEY_TYPE,
+		                  search_hash((struct bytes){ value, sizeof value }) };
+
+	uint64_t count = 0;
+	enum err err = search_count_rows(&directory->writer, slot, &key, 1, &count);
+	*is_found = count > 0;
+	return err;
+}
+
 static enum err refuse_copying_unless_chosen(struct directory *directory, uint32_t id)
 {
 	struct slot_record slot;
 	enum err err = table_slot_read(directory, id, &slot);
 	if (err != ERR_OK || slot.limits.choices & CRATON__SLOT_CHOICE__CHOSEN_COPYING)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
+
+	bool has_dh_key;
+	err = find_dh_key(directory, id, &has_dh_key);
+	if (err != ERR_OK || has_dh_key)
+		return err;
 
 	slot.limits.refuses_copying = true;
 	return table_slot_change(directory, &slot, nullptr);

@@ -20,5 +20,5 @@ void slot_limits_note_choice(const struct directory *directory, uint32_t choices
 
 /* Brings the existing slots to SLOT_DEFAULTS_LEVEL, when the version gate opens. It keeps the
  * choices that the audit trail shows. A slot without a choice about the copying mechanisms refuses
- * them from now on, if no member has a mechanism that the refusal could affect. */
+ * them from now on, if the refusal can affect no mechanism of a member and none of its keys. */
 [[nodiscard]] enum err slot_choices_note_gate(struct directory *directory);

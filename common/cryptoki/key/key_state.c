@@ -25,6 +25,12 @@ bool key_is_producing(const struct attribute_list *key)
 	return false;
 }
 
+bool key_is_stored_or_copy(const struct attribute_list *key)
+{
+	return attribute_list_bool(key, CKA_TOKEN, false) ||
+	       attribute_list_get(key, CKA_CRATON_COPY_SOURCE);
+}
+
 bool key_allows_mechanism(const struct attribute_list *key, CK_MECHANISM_TYPE mechanism)
 {
 	const Craton__Attribute *allowed = attribute_list_get(key, CKA_ALLOWED_MECHANISMS);

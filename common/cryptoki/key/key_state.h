@@ -47,6 +47,9 @@ extern const struct key_use_flag {
  * KEY_PRODUCING_USES is true. */
 bool key_is_producing(const struct attribute_list *key);
 
+/* Returns true if `key` is a token object, or a session copy of one. */
+bool key_is_stored_or_copy(const struct attribute_list *key);
+
 /* Returns true if the CKA_ALLOWED_MECHANISMS of `key` has `mechanism`, or is empty or missing. */
 bool key_allows_mechanism(const struct attribute_list *key, CK_MECHANISM_TYPE mechanism);
 

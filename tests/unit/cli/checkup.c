@@ -264,6 +264,16 @@ static void keys_that_applications_may_read_only_warn(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(summarise_checks(), "derivation~"));
 }
 
+static void exposed_dh_keys_need_a_decision_on_any_token(void)
+{
+	prepare_cluster(NODES);
+	slot.exposed_dh_keys = 1;
+	CHECK_LINES("derivation!");
+
+	slot.choices = CRATON__SLOT_CHOICE__CHOSEN_COPYING;
+	CHECK_LINES("derivation~");
+}
+
 static void software_keys_and_missing_quota_only_warn(void)
 {
 	prepare_cluster(NODES);
@@ -327,8 +337,8 @@ static void standalone_server_with_one_hsm_stays_ready_for_years(void)
 	CHECK_LINES("redundancy~ spare! verify~");
 }
 
-TESTS("cli: checkup", SAY(software_keys_and_missing_quota_only_warn),
-      SAY(shared_or_unreported_host_only_warns),
+TESTS("cli: checkup", SAY(exposed_dh_keys_need_a_decision_on_any_token),
+      SAY(software_keys_and_missing_quota_only_warn), SAY(shared_or_unreported_host_only_warns),
       SAY(last_working_token_is_an_error_although_two_nodes_share_it),
       SAY(standalone_server_needs_a_follower_but_no_other_host),
       SAY(standalone_server_with_one_hsm_stays_ready_for_years),

@@ -112,6 +112,24 @@ static void gate_leaves_copying_to_the_owner_if_one_token_could_copy(void)
 	world_end(&world);
 }
 
+static void gate_leaves_copying_to_the_owner_of_a_dh_key(void)
+{
+	uint8_t type[CANONICAL_ULONG_SIZE];
+	begin_behind_gate();
+	uint32_t other = world_slot(&world, "other");
+	publish_derivation(SETTING_TOKEN "1", CKM_DH_PKCS_DERIVE);
+
+	Craton__Object *key = object_make(1, 1, "static", CKO_PRIVATE_KEY, true);
+	canonical_put(type, CKK_DH);
+	object_set(key, CKA_KEY_TYPE, type, sizeof type);
+	CHECK_EQUAL(world_create(&world, key), OUTCOME_DONE);
+
+	open_gate();
+	CHECK_EQUAL(read_limits(1).refuses_copying, false);
+	CHECK_EQUAL(read_limits(other).refuses_copying, true);
+	world_end(&world);
+}
+
 static void initialised_token_keeps_its_login_and_choices(void)
 {
 	begin_behind_gate();
@@ -131,4 +149,5 @@ TESTS("store: slot choices", SAY(gate_keeps_the_choices_in_the_audit_trail),
       SAY(gate_keeps_a_login_for_session_objects_that_was_chosen),
       SAY(gate_refuses_copying_if_no_token_could_copy),
       SAY(gate_leaves_copying_to_the_owner_if_one_token_could_copy),
+      SAY(gate_leaves_copying_to_the_owner_of_a_dh_key),
       SAY(initialised_token_keeps_its_login_and_choices))

@@ -1,6 +1,7 @@
 /* The check whether applications can read keys by deriving from them (node/rules/derivation.h).
  * Once the owner has allowed such derivations, it only warns. */
 #include "tools/cli/checkup/checkup_private.h"
+#include "tools/cli/checkup/undecided.h"
 #include <inttypes.h>
 
 static void report_slot(struct checkup *checkup, const Craton__SlotInfo *slot)
@@ -19,6 +20,18 @@ static void report_slot(struct checkup *checkup, const Craton__SlotInfo *slot)
 	                 slot->exposed_keys == 1 ? "" : "s");
 }
 
+static void report_dh_keys(struct checkup *checkup, const Craton__SlotInfo *slot)
+{
+	struct path remedy =
+		path_format("replace such keys with keys in a group of RFC 7919, and "
+	                    "then run `craton slot set %u --copying-mechanisms refuse`",
+	                    slot->slot);
+
+	if (slot->exposed_dh_keys && slot->choices & CRATON__SLOT_CHOICE__CHOSEN_COPYING)
+		checkup_add_line(checkup, CHECKUP_WARNING, remedy.text, "%s",
+		                 undecided_describe_dh_keys(slot).text);
+}
+
 static bool do_all_slots_refuse(const Craton__SlotListReply *slots)
 {
 	for (size_t i = 0; i < slots->n_list; i++)
@@ -30,6 +43,10 @@ static bool do_all_slots_refuse(const Craton__SlotListReply *slots)
 void checkup_check_derivation(struct checkup *checkup)
 {
 	const Craton__SlotListReply *slots = checkup->facts->slots;
+	checkup_add_undecided(checkup);
+	for (size_t i = 0; slots && i < slots->n_list; i++)
+		report_dh_keys(checkup, slots->list[i]);
+
 	if (slots && slots->copying == CRATON__COPYING_OFFER__COPYING_ABSENT) {
 		CHECKUP_PASS(checkup, "no member offers a mechanism that copies keys");
 		return;
@@ -47,7 +64,6 @@ void checkup_check_derivation(struct checkup *checkup)
 		return;
 	}
 
-	checkup_add_undecided(checkup);
 	for (size_t i = 0; i < slots->n_list; i++)
 		if (slots->list[i]->exposed_keys)
 			report_slot(checkup, slots->list[i]);

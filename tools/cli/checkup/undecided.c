@@ -48,6 +48,15 @@ static void report_login(const struct undecided_walk *walk, const Craton__SlotIn
 	            path_format("`craton slot set %u --require-login no`", slot->slot));
 }
 
+struct path undecided_describe_dh_keys(const Craton__SlotInfo *slot)
+{
+	return path_format("slot %u (%s) has %" PRIu64
+	                   " Diffie-Hellman key%s in a group of unknown "
+	                   "order, and a peer can learn bits of such a key",
+	                   slot->slot, slot->label, slot->exposed_dh_keys,
+	                   slot->exposed_dh_keys == 1 ? "" : "s");
+}
+
 /* A slot without such a stored key counts too, because its session keys are not known. */
 static void report_copying(const struct undecided_walk *walk, const Craton__SlotInfo *slot)
 {
@@ -58,6 +67,11 @@ static void report_copying(const struct undecided_walk *walk, const Craton__Slot
 	                        "applications can read closed keys that have CKA_DERIVE; it stores "
 	                        "%" PRIu64,
 	                        slot->slot, slot->label, slot->exposed_keys);
+	if (slot->exposed_dh_keys) {
+		item.cost = "those keys then stop deriving, and an application that concatenates, "
+			    "XORs or extracts sensitive keys fails";
+		item.text = undecided_describe_dh_keys(slot);
+	}
 
 	report_item(walk, &item,
 	            path_format("`craton slot set %u --copying-mechanisms refuse`", slot->slot),
@@ -81,8 +95,8 @@ void undecided_list(const Craton__Status *facts, const Craton__SlotListReply *sl
 	const struct undecided_walk walk = { facts, visit, context };
 	for (size_t i = 0; slots && i < slots->n_list; i++) {
 		const Craton__SlotInfo *slot = slots->list[i];
-		bool may_copy = slots->copying == CRATON__COPYING_OFFER__COPYING_OFFERED &&
-		                !slot->refuses_copying;
+		bool is_offered = slots->copying == CRATON__COPYING_OFFER__COPYING_OFFERED;
+		bool may_copy = (is_offered || slot->exposed_dh_keys) && !slot->refuses_copying;
 
 		if (!slot->n_allowed && !(slot->choices & CRATON__SLOT_CHOICE__CHOSEN_ACCESS))
 			report_access(&walk, slot, is_standalone);

@@ -30,6 +30,9 @@ typedef void undecided_visitor(void *context, const struct undecided *item);
 void undecided_list(const Craton__Status *facts, const Craton__SlotListReply *slots,
                     bool is_standalone, undecided_visitor *visit, void *context);
 
+/* Describes the danger of a slot that has `exposed_dh_keys`. */
+struct path undecided_describe_dh_keys(const Craton__SlotInfo *slot);
+
 /* Shows each protection that waits, and asks about it on a terminal. --yes sets all but the access
  * lists, which need names. The others stay undecided, which is no error (undecided_offer.c). */
 [[nodiscard]] enum err undecided_offer(struct admin *admin, const struct options *options,
