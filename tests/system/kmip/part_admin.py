@@ -124,6 +124,9 @@ def check_further_groups(server):
     """The key is made while the server has no groups."""
     command(server, "client", "add", "reader", "--group", "shared")
     command(server, "client", "add", "shared", status=1)
+    command(server, "client", "add", "shared", "--group", "shared")
+    command(server, "client", "remove", "shared")
+    command(server, "client", "add", "shared", status=1)
 
     edit_settings(server, "groups = yes\n", "")
     command(server, "create", "hidden", "--group", "db", status=1)

@@ -134,8 +134,9 @@ static enum err check_default_group(const struct kmip_setup *setup,
 			client->name, client->group, group.text);
 
 	const struct client_entry *fellow = find_fellow(setup, client);
-	if (!fellow || find_removed(setup))
+	if (!fellow)
 		return ERR_OK;
+
 	return complain(
 		setup->complaint, ERR_REFUSED,
 		"the group \"%s\" exists already, and has the keys of \"%s\"; add --group %s "
@@ -363,10 +364,13 @@ enum err kmip_setup_make_first_client(struct kmip_setup *setup)
 	if (other)
 		return list_certificate(setup, other->certificate, setup->name);
 
+	struct service_client former = choose_identity(setup, setup->name, nullptr);
+	struct path group = path_format("--group %s", shell_word_quote(former.group).text);
 	fprintf(stderr,
 	        "craton-kmip: warning: the client \"%s\" was removed, and stays so; `%s` gives it "
 	        "a new key\n",
-	        setup->name, kmip_advise_client(setup->file.text, "add", setup->name, "").text);
+	        setup->name,
+	        kmip_advise_client(setup->file.text, "add", setup->name, group.text).text);
 	return ERR_OK;
 }
 
