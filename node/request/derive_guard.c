@@ -112,12 +112,15 @@ CK_RV derive_guard_apply_change(struct context *context, const Craton__Object *b
 static enum err count_in_slot(struct directory *directory, Craton__CopyingOffer offer,
                               Craton__SlotInfo *slot)
 {
-	enum err err = directory_count_objects(directory, slot->slot, CKO_PRIVATE_KEY,
+	enum err err = directory_count_objects(directory, slot->slot,
+	                                       search_key_of_number(CKA_KEY_TYPE, CKK_DH),
 	                                       peer_value_may_reveal, &slot->exposed_dh_keys);
-	if (err != ERR_OK || offer != CRATON__COPYING_OFFER__COPYING_OFFERED)
+	if (err != ERR_OK || slot->refuses_copying ||
+	    offer != CRATON__COPYING_OFFER__COPYING_OFFERED)
 		return err;
 
-	return directory_count_objects(directory, slot->slot, CKO_SECRET_KEY,
+	return directory_count_objects(directory, slot->slot,
+	                               search_key_of_number(CKA_CLASS, CKO_SECRET_KEY),
 	                               derivation_exposes_key, &slot->exposed_keys);
 }
 
@@ -129,7 +132,6 @@ enum err derive_guard_count_exposed(struct node *node, Craton__SlotListReply *li
 	proof_view_free(view);
 
 	for (size_t i = 0; err == ERR_OK && i < list->n_list; i++)
-		if (!list->list[i]->refuses_copying)
-			err = count_in_slot(node->directory, list->copying, list->list[i]);
+		err = count_in_slot(node->directory, list->copying, list->list[i]);
 	return err;
 }

@@ -16,5 +16,5 @@ CK_RV derive_guard_apply_change(struct context *context, const Craton__Object *b
                                 struct attribute_list *after);
 
 /* Sets list->copying, and each slot's `exposed_keys` and `exposed_dh_keys`, for `craton checkup`.
- * It reads the keys of the slots that allow the copying mechanisms, and also works on a witness. */
+ * It may read all secret and Diffie-Hellman keys, and also works on a witness. */
 enum err derive_guard_count_exposed(struct node *node, Craton__SlotListReply *list);

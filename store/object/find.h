@@ -3,6 +3,7 @@
 #pragma once
 #include "common/cryptoki/attribute/attribute_match.h"
 #include "store/directory.h"
+#include "store/sql/search.h"
 
 /* A replacement for attributes_match. It may differ only for flags, because the candidates come
  * from an index of the other attributes. */
@@ -27,6 +28,7 @@ struct find_query {
 enum err directory_find_page(struct directory *directory, const struct find_query *query,
                              Craton__FindReply *out);
 
-/* Counts the objects of this class in `slot` for which `is_counted` returns true. */
-enum err directory_count_objects(struct directory *directory, uint32_t slot, CK_OBJECT_CLASS class,
+/* Counts the objects in `slot` for which `is_counted` returns true. It examines only the candidates
+ * that the index lists under `key` (store/sql/search.h). */
+enum err directory_count_objects(struct directory *directory, uint32_t slot, struct search_key key,
                                  bool (*is_counted)(const Craton__Object *object), uint64_t *out);

@@ -237,12 +237,9 @@ void directory_find_release(Craton__FindReply *reply)
 	craton__find_reply__init(reply);
 }
 
-enum err directory_count_objects(struct directory *directory, uint32_t slot, CK_OBJECT_CLASS class,
+enum err directory_count_objects(struct directory *directory, uint32_t slot, struct search_key key,
                                  bool (*is_counted)(const Craton__Object *object), uint64_t *out)
 {
-	uint8_t value[CANONICAL_ULONG_SIZE];
-	canonical_put(value, class);
-	struct search_key key = { CKA_CLASS, search_hash((struct bytes){ value, sizeof value }) };
 	struct find find = { .query = &(struct find_query){ .slot = slot } };
 	*out = 0;
 

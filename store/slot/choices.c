@@ -179,12 +179,9 @@ static enum err count_token(void *context, const char *, const struct bytes *val
 /* The refusal stops the Diffie-Hellman keys of some groups (node/request/derive_guard.h). */
 static enum err find_dh_key(struct directory *directory, uint32_t slot, bool *is_found)
 {
-	uint8_t value[CANONICAL_ULONG_SIZE];
-	canonical_put(value, CKK_DH);
-	struct search_key key = { CKA_KEY_TYPE,
-		                  search_hash((struct bytes){ value, sizeof value }) };
-
+	struct search_key key = search_key_of_number(CKA_KEY_TYPE, CKK_DH);
 	uint64_t count = 0;
+
 	enum err err = search_count_rows(&directory->writer, slot, &key, 1, &count);
 	*is_found = count > 0;
 	return err;

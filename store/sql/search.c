@@ -126,3 +126,10 @@ enum err table_search_load(struct directory *directory)
 
 	return run(directory, "DROP TABLE search_later");
 }
+
+struct search_key search_key_of_number(CK_ATTRIBUTE_TYPE type, CK_ULONG number)
+{
+	uint8_t value[CANONICAL_ULONG_SIZE];
+	canonical_put(value, number);
+	return (struct search_key){ type, search_hash((struct bytes){ value, sizeof value }) };
+}

@@ -36,6 +36,9 @@ size_t search_object_keys(const Craton__Object *object, struct search_key keys[S
 /* Returns the first 8 bytes of the SHA-256 of `value`, as a big-endian number. */
 uint64_t search_hash(struct bytes value);
 
+/* Returns the search key of an attribute whose value is a number, such as CKA_CLASS. */
+struct search_key search_key_of_number(CK_ATTRIBUTE_TYPE type, CK_ULONG number);
+
 struct database;
 
 /* Sets *count to the number of objects in `slot` that the index lists under `key`, but stops

@@ -272,6 +272,10 @@ static void exposed_dh_keys_need_a_decision_on_any_token(void)
 
 	slot.choices = CRATON__SLOT_CHOICE__CHOSEN_COPYING;
 	CHECK_LINES("derivation~");
+
+	slot.choices = 0;
+	slot.refuses_copying = true;
+	CHECK_LINES("derivation~");
 }
 
 static void software_keys_and_missing_quota_only_warn(void)

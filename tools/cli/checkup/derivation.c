@@ -20,16 +20,21 @@ static void report_slot(struct checkup *checkup, const Craton__SlotInfo *slot)
 	                 slot->exposed_keys == 1 ? "" : "s");
 }
 
+/* A slot without a decision has its error already. */
 static void report_dh_keys(struct checkup *checkup, const Craton__SlotInfo *slot)
 {
-	struct path remedy =
-		path_format("replace such keys with keys in a group of RFC 7919, and "
-	                    "then run `craton slot set %u --copying-mechanisms refuse`",
-	                    slot->slot);
+	bool is_decided = slot->refuses_copying ||
+	                  slot->choices & CRATON__SLOT_CHOICE__CHOSEN_COPYING;
+	if (!slot->exposed_dh_keys || !is_decided)
+		return;
 
-	if (slot->exposed_dh_keys && slot->choices & CRATON__SLOT_CHOICE__CHOSEN_COPYING)
-		checkup_add_line(checkup, CHECKUP_WARNING, remedy.text, "%s",
-		                 undecided_describe_dh_keys(slot).text);
+	struct path remedy = path_format(
+		"replace such keys with keys in a group of RFC 7919. They derive only with `craton "
+		"slot set %u --copying-mechanisms allow`",
+		slot->slot);
+	checkup_add_line(checkup, CHECKUP_WARNING, remedy.text, "%s%s",
+	                 undecided_describe_dh_keys(slot).text,
+	                 slot->refuses_copying ? ", so the nodes refuse to derive with it" : "");
 }
 
 static bool do_all_slots_refuse(const Craton__SlotListReply *slots)

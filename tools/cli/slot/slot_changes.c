@@ -150,7 +150,8 @@ static void warn_of_limits(const Craton__SlotInfo *slot, const Craton__SlotSet *
 	if (limits->refuses_copying && !slot->refuses_copying)
 		fprintf(stderr,
 		        "craton: warning: applications that derive from a sensitive key by "
-		        "concatenation, XOR, extraction or a vendor's mechanism will fail\n");
+		        "concatenation, XOR, extraction or a vendor's mechanism will fail. So will "
+		        "those with a stored Diffie-Hellman key in a group of unknown order\n");
 	if (is_tighter(limits->objects_max, slot->objects_max) ||
 	    is_tighter(limits->bytes_max, slot->bytes_max))
 		fprintf(stderr,
