@@ -224,5 +224,8 @@ enum earlier_action master_plan_earlier(const struct earlier_facts *facts)
 	}
 	if (facts->exists && (facts->opens || facts->present == CK_CRATON_BACKUP_LACKS))
 		return EARLIER_KEEP;
-	return EARLIER_SAVE;
+
+	bool is_saved_twice = facts->present_in_second == CK_CRATON_BACKUP_HAS ||
+	                      facts->present_in_second == CK_CRATON_BACKUP_OLDER;
+	return facts->is_destroyed && !is_saved_twice ? EARLIER_WAIT : EARLIER_SAVE;
 }

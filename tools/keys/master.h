@@ -99,6 +99,10 @@ enum earlier_action {
 	/* Remove FILE.earlier (the secret's copy under an older key version), once FILE is on disk
 	 * under the newest key version. */
 	EARLIER_REMOVE,
+
+	/* Leave both files as they are, until another backup has the file's present version. Each
+	 * may be the only one that some backup opens. */
+	EARLIER_WAIT,
 };
 
 /* The facts from which master_plan_earlier decides what to do with FILE.earlier, the copy of a
@@ -107,8 +111,9 @@ struct earlier_facts {
 	/* The state (CK_CRATON_BACKUP_*) of the newest version in the backup before the latest. */
 	CK_ULONG newest_in_second;
 
-	/* The state, in the latest backup, of the version that wraps the file at present. */
-	CK_ULONG present;
+	/* The state of the version that wraps the file at present, in the latest backup and in the
+	 * one before it. */
+	CK_ULONG present, present_in_second;
 
 	/* True if the file is about to be rewrapped under the newest key version. */
 	bool is_replaced;

@@ -87,9 +87,12 @@ bool master_key_find_newest(struct newest_master *newest, struct failure *failur
 	                    failure);
 }
 
+typedef CK_RV state_reader(const struct key_slot *slot, CK_OBJECT_HANDLE version, CK_ULONG *state);
+
 /* Of several keys with the id it takes the oldest, because a planted one comes after the version
  * that it imitates. */
-bool master_key_get_backup_state(const struct key_id *id, CK_ULONG *state, struct failure *failure)
+static bool read_backup_state(state_reader *read_state, const struct key_id *id, CK_ULONG *state,
+                              struct failure *failure)
 {
 	struct key_handles found;
 	CK_ATTRIBUTE template[] = { { CKA_ID, (void *)id->bytes, id->size },
@@ -100,9 +103,20 @@ bool master_key_get_backup_state(const struct key_id *id, CK_ULONG *state, struc
 		return false;
 	CK_RV rv = key_slot_find(&login.slot, KEY_TEMPLATE(template), &found);
 	if (found.count)
-		rv = key_slot_get_backup_state(&login.slot, found.list[0], state);
+		rv = read_state(&login.slot, found.list[0], state);
 	free(found.list);
 	return check_result("the check for a backup", rv, failure);
+}
+
+bool master_key_get_backup_state(const struct key_id *id, CK_ULONG *state, struct failure *failure)
+{
+	return read_backup_state(key_slot_get_backup_state, id, state, failure);
+}
+
+bool master_key_get_second_backup_state(const struct key_id *id, CK_ULONG *state,
+                                        struct failure *failure)
+{
+	return read_backup_state(key_slot_get_second_backup_state, id, state, failure);
 }
 
 bool master_key_wrap(const struct key_version *version, const char *clear, size_t size,

@@ -57,6 +57,10 @@ bool master_key_find_newest(struct newest_master *newest, struct failure *failur
  * version. */
 bool master_key_get_backup_state(const struct key_id *id, CK_ULONG *state, struct failure *failure);
 
+/* Works like master_key_get_backup_state for the backup before the latest one. */
+bool master_key_get_second_backup_state(const struct key_id *id, CK_ULONG *state,
+                                        struct failure *failure);
+
 /* Wraps the `size` bytes at `clear` under the master key `version` into `envelope`, and verifies
  * that the result unwraps again. The caller frees `envelope` with wrapped_file_finish, even after a
  * failure. */

@@ -91,11 +91,11 @@ class Operators:
                            look_seconds=0.3)
 
     def free_earlier_versions(self, key):
-        """The safe order: all files are rewrapped, and a backup has their version. Returns the versions that may then be destroyed."""
+        """The safe order: a backup has the newest version, and all files are rewrapped. Returns the versions that may then be destroyed."""
         listing = self.list_settled()
         newest = number_of(self.find_active(key, listing)["version"])
-        self.commands.rewrap(key)
         self.await_backup(key)
+        self.commands.rewrap(key)
         return [row["version"] for row in listing["versions"] if row["key"] == key and row["state"] == "old" and number_of(row["version"]) < newest]
 
     def copy_files(self):

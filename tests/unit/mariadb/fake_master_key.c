@@ -40,16 +40,23 @@ bool master_key_get_backup_state(const struct key_id *id, CK_ULONG *state, struc
 	return true;
 }
 
+bool master_key_get_second_backup_state(const struct key_id *id, CK_ULONG *state, struct failure *)
+{
+	bool is_saved = version_id_number(id) <= token.last_before && !token.hides_backups;
+	*state = is_saved ? CK_CRATON_BACKUP_HAS : CK_CRATON_BACKUP_UNKNOWN;
+	return true;
+}
+
 bool master_key_find_newest(struct newest_master *newest, struct failure *why)
 {
 	if (token.is_outdated)
 		return fail_because(CAUSE_VIEW_OUTDATED, "no majority", why);
 	newest->version = (struct key_version){ .id = make_master_id(token.newest),
 		                                .number = token.newest + token.number_offset };
-	newest->second_backup_state = token.newest <= token.last_before && !token.hides_backups
-	                                      ? CK_CRATON_BACKUP_HAS
-	                                      : CK_CRATON_BACKUP_UNKNOWN;
-	return master_key_get_backup_state(&newest->version.id, &newest->backup_state, why);
+
+	const struct key_id *id = &newest->version.id;
+	return master_key_get_backup_state(id, &newest->backup_state, why) &&
+	       master_key_get_second_backup_state(id, &newest->second_backup_state, why);
 }
 
 bool master_key_wrap(const struct key_version *version, const char *clear, size_t size,

@@ -422,6 +422,35 @@ static void server_starts_after_the_loss_of_the_latest_backup(void)
 	}
 }
 
+/* The first version is destroyed, and only one backup has the second when the third arrives. */
+static void start_with_third_version(enum choice shared_keys)
+{
+	start_after_backup(CHOICE_AUTO, shared_keys);
+	CU_ASSERT_TRUE(rotate_master());
+	token.oldest = 2;
+	save_backup();
+	CU_ASSERT_TRUE(rotate_master() && file.is_waiting);
+}
+
+static void further_rotation_waits_while_each_backup_needs_another_envelope(void)
+{
+	for (enum choice shared_keys = CHOICE_OFF; shared_keys <= CHOICE_ON; shared_keys++) {
+		start_with_third_version(shared_keys);
+		restore_backup();
+		CU_ASSERT_TRUE(restart_server());
+
+		start_with_third_version(shared_keys);
+		lose_latest_backup();
+		restore_backup();
+		CU_ASSERT_TRUE(restart_server());
+
+		start_with_third_version(shared_keys);
+		save_backup();
+		CU_ASSERT_TRUE(refresh_file());
+		CHECK_EQUAL(version_id_number(&file.stored.id), 3);
+	}
+}
+
 static void shared_keys_survive_a_lost_backup_between_two_rotations(void)
 {
 	start_after_backup(CHOICE_AUTO, CHOICE_ON);
@@ -691,6 +720,7 @@ TESTS_WITH("key_file", make_folder, remove_folder, SAY(keys_are_derived_as_the_m
            SAY(backup_program_writes_nothing), SAY(new_keys_wait_for_two_backups_of_their_master),
            SAY(earlier_envelope_stays_until_its_master_is_destroyed),
            SAY(server_starts_after_the_loss_of_the_latest_backup),
+           SAY(further_rotation_waits_while_each_backup_needs_another_envelope),
            SAY(shared_keys_survive_a_lost_backup_between_two_rotations),
            SAY(cluster_without_any_backup_is_not_waited_for),
            SAY(unknown_state_of_backups_is_reported),

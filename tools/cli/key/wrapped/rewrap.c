@@ -84,6 +84,10 @@ static enum err gather_facts(struct rewrapping *job, struct complaint *complaint
 	if (rv == CKR_OK)
 		rv = key_slot_get_backup_state(KEY_SLOT(job->session), job->old.key,
 		                               &job->facts.present);
+	if (rv == CKR_OK)
+		rv = key_slot_get_second_backup_state(KEY_SLOT(job->session), job->old.key,
+		                                      &job->facts.present_in_second);
+
 	snprintf(job->earlier_name, sizeof job->earlier_name, "%s" EARLIER_SUFFIX, job->file.name);
 	return rv == CKR_OK ? examine_earlier(job, complaint)
 	                    : key_explain(rv, complaint, "the state of the backups cannot be read");
@@ -111,6 +115,14 @@ static enum err save_earlier(struct rewrapping *job, struct complaint *complaint
 static enum err write_files(struct rewrapping *job, struct complaint *complaint)
 {
 	enum earlier_action action = master_plan_earlier(&job->facts);
+	if (action == EARLIER_WAIT)
+		return complain(
+			complaint, ERR_REFUSED,
+			"it is unchanged, because its version is not known to be in two "
+			"backups, and older ones open only %s; an administrator must save a "
+			"backup first",
+			job->earlier_name);
+
 	enum err err = locked_file_sync(&job->file, complaint);
 	if (err == ERR_OK && action == EARLIER_SAVE)
 		err = save_earlier(job, complaint);
