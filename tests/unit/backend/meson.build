@@ -49,7 +49,8 @@ test('standin: post-quantum keys', backend_test, args: 'post_quantum', suite: 's
   env: ['SOFTHSM_MODULE=' + standin_token.full_path()])
 foreach name, entry_point : {'NSS': 'C_GetFunctionList', 'NSS FIPS': 'FC_GetFunctionList'}
   test('standin: values beside ' + name, find_program('../../support/with-token'), args: ['nss', backend_test, 'values'], timeout: 600,
-    suite: ['standin', 'integration'], env: ['ENTRY_POINT=' + entry_point, 'CRATON_BUILD=' + meson.project_build_root()])
+    suite: ['standin', 'integration'], depends: standin_token,
+    env: ['ENTRY_POINT=' + entry_point, 'SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_BUILD=' + meson.project_build_root()])
 endforeach
 test('backend: import_keys without plaintext keys', backend_test, args: 'import_keys', suite: ['unit', 'backend', 'long'], timeout: 600, depends: standin_token,
   env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=no-clear-secrets,only-true=sensitive', 'TOKEN_LEVEL=user'])
