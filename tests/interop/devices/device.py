@@ -53,6 +53,9 @@ class Device:
         """The device forgets its sessions and logins, and is usable again at once."""
         raise NotImplementedError
 
+    def drain(self):
+        """Returns when all commands that belong to finished calls have reached the device."""
+
     @contextlib.contextmanager
     def unplug(self):
         self.is_unplugged = True

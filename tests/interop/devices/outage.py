@@ -166,6 +166,7 @@ def stay_in_service(kind, folder):
 
 
 def count_idle_commands(device, seconds):
+    device.drain()
     before = device.command_count
     time.sleep(seconds)
     return device.command_count - before

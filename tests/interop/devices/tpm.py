@@ -71,6 +71,10 @@ class Tpm(Device):
     def run_tool(self, *command, succeeds=True):
         return run(command, succeeds, env={**os.environ, **self.variables})
 
+    def drain(self):
+        """The resource manager unloads a key after it has replied, and before it takes the next command."""
+        self.run_tool("tpm2_getrandom", "--hex", "1")
+
     def add_key(self, key):
         key.id = key.label.encode()
         options = ["--label", self.label, "--userpin", self.pin, "--key-label", key.label, "--id", key.label]
