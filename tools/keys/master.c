@@ -227,5 +227,5 @@ enum earlier_action master_plan_earlier(const struct earlier_facts *facts)
 
 	bool is_saved_twice = facts->present_in_second == CK_CRATON_BACKUP_HAS ||
 	                      facts->present_in_second == CK_CRATON_BACKUP_OLDER;
-	return facts->is_destroyed && !is_saved_twice ? EARLIER_WAIT : EARLIER_SAVE;
+	return facts->is_destroyed && !is_saved_twice ? EARLIER_SET_ASIDE : EARLIER_SAVE;
 }

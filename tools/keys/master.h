@@ -100,9 +100,9 @@ enum earlier_action {
 	 * under the newest key version. */
 	EARLIER_REMOVE,
 
-	/* Leave both files as they are, until another backup has the file's present version. Each
-	 * may be the only one that some backup opens. */
-	EARLIER_WAIT,
+	/* Keep FILE.earlier as FILE.ID.earlier, with the id of its key version, and go on as for
+	 * EARLIER_SAVE. Each of the two envelopes may be the only one that some backup opens. */
+	EARLIER_SET_ASIDE,
 };
 
 /* The facts from which master_plan_earlier decides what to do with FILE.earlier, the copy of a

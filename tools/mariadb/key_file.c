@@ -17,7 +17,8 @@
 /* ---- envelopes on disk */
 
 struct sibling_path {
-	char text[PATH_MAX + sizeof LOST_SUFFIX + sizeof(struct key_id_text)];
+	char text[PATH_MAX + sizeof LOST_SUFFIX + sizeof EARLIER_SUFFIX +
+	          sizeof(struct key_id_text)];
 };
 
 static struct sibling_path get_sibling(const struct plugin_key_file *file, const char *suffix)
@@ -223,29 +224,6 @@ static bool write_keys(struct plugin_key_file *file, const struct data_keys *key
 	return true;
 }
 
-static bool derives_keys(const struct plugin_key_file *file)
-{
-	return file->shared_keys == CHOICE_AUTO ? data_keys_are_derived(file->keys)
-	                                        : file->shared_keys == CHOICE_ON;
-}
-
-/* Derived keys need no wait, because they follow from the earlier envelope. */
-static bool may_wait(const struct plugin_key_file *file)
-{
-	if (file->wait_for_backup != CHOICE_AUTO)
-		return file->wait_for_backup == CHOICE_ON;
-	return !derives_keys(file);
-}
-
-/* A file that is damaged or lacks keys must be written at once. Shared keys wait only if the slot
- * can tell what its backups have. */
-static bool may_stay(const struct plugin_key_file *file, const struct earlier_facts *facts)
-{
-	if (!file->is_complete || file->wait_for_backup == CHOICE_OFF)
-		return false;
-	return may_wait(file) || facts->present != CK_CRATON_BACKUP_UNKNOWN;
-}
-
 static bool plan_earlier(struct plugin_key_file *file, const struct newest_master *newest,
                          enum earlier_action *action, struct failure *failure)
 {
@@ -279,17 +257,35 @@ static bool plan_earlier(struct plugin_key_file *file, const struct newest_maste
 		facts.present = facts.exists ? CK_CRATON_BACKUP_LACKS : CK_CRATON_BACKUP_HAS;
 	*action = is_superseded && !facts.is_replaced ? EARLIER_REMOVE
 	                                              : master_plan_earlier(&facts);
-	if (*action == EARLIER_WAIT && !may_stay(file, &facts))
-		*action = EARLIER_SAVE;
 	return true;
+}
+
+static bool set_earlier_aside(struct plugin_key_file *file, struct failure *failure)
+{
+	struct sibling_path path = get_sibling(file, EARLIER_SUFFIX);
+	struct wrapped_file earlier;
+	int error = read_envelope(file, path.text, &earlier);
+
+	snprintf(path.text, sizeof path.text, "%s.%s" EARLIER_SUFFIX, file->path,
+	         key_id_format(&earlier.id).text);
+	bool is_kept = error ? FAIL(failure, "cannot read %s" EARLIER_SUFFIX, file->path)
+	                     : write_envelope(path.text, &earlier, failure);
+
+	wrapped_file_finish(&earlier);
+	return is_kept;
 }
 
 /* The keys that are in use move to the newest version at once, whether or not a backup has it. */
 static bool move_keys(struct plugin_key_file *file, const struct newest_master *newest,
-                      enum earlier_action action, struct failure *failure)
+                      struct failure *failure)
 {
+	enum earlier_action action;
 	struct sibling_path earlier = get_sibling(file, EARLIER_SUFFIX);
-	if (action == EARLIER_SAVE && !write_envelope(earlier.text, &file->stored, failure))
+	if (!plan_earlier(file, newest, &action, failure) ||
+	    (action == EARLIER_SET_ASIDE && !set_earlier_aside(file, failure)))
+		return false;
+	if ((action == EARLIER_SAVE || action == EARLIER_SET_ASIDE) &&
+	    !write_envelope(earlier.text, &file->stored, failure))
 		return false;
 
 	bool is_current = file->is_complete && key_id_equal(&newest->version.id, &file->stored.id);
@@ -297,6 +293,20 @@ static bool move_keys(struct plugin_key_file *file, const struct newest_master *
 		return false;
 	return action != EARLIER_REMOVE || unlink(earlier.text) == 0 || errno == ENOENT ||
 	       FAIL(failure, "cannot remove %s: %s", earlier.text, strerror(errno));
+}
+
+static bool derives_keys(const struct plugin_key_file *file)
+{
+	return file->shared_keys == CHOICE_AUTO ? data_keys_are_derived(file->keys)
+	                                        : file->shared_keys == CHOICE_ON;
+}
+
+/* Derived keys need no wait, because they follow from the earlier envelope. */
+static bool may_wait(const struct plugin_key_file *file)
+{
+	if (file->wait_for_backup != CHOICE_AUTO)
+		return file->wait_for_backup == CHOICE_ON;
+	return !derives_keys(file);
 }
 
 /* New data keys wait for two backups of their master version, since one may be lost unnoticed.
@@ -351,18 +361,11 @@ static bool add_version(struct plugin_key_file *file, const struct newest_master
 static bool follow_master(struct plugin_key_file *file, struct failure *failure)
 {
 	struct newest_master newest;
-	enum earlier_action action;
-	if (!master_key_find_newest(&newest, failure) ||
-	    !plan_earlier(file, &newest, &action, failure))
+	if (!master_key_find_newest(&newest, failure) || !move_keys(file, &newest, failure))
 		return false;
-
-	bool waits = action == EARLIER_WAIT;
-	if (!waits && !move_keys(file, &newest, action, failure))
-		return false;
-
 	/* After a restore, the newest master version is one that has had its data keys. */
-	bool is_due = !data_keys_have_master(file->keys, &newest.version.id);
-	if (is_due && !waits && !plan_wait(file, &newest, &waits, failure))
+	bool is_due = !data_keys_have_master(file->keys, &newest.version.id), waits = false;
+	if (is_due && !plan_wait(file, &newest, &waits, failure))
 		return false;
 	if (waits && !file->is_waiting)
 		server_log(SERVER_NOTE, "new data keys wait for backups master_version=%u",

@@ -73,7 +73,7 @@ static void earlier_envelope_is_kept_until_it_is_destroyed_and_saved_twice(void)
 		{ { LACKS, OLDER, .is_replaced = true, .exists = true }, EARLIER_SAVE },
 		{ { LACKS, OLDER, LACKS, .is_replaced = true, .exists = true,
 		    .is_destroyed = true },
-		  EARLIER_WAIT },
+		  EARLIER_SET_ASIDE },
 		{ { LACKS, OLDER, OLDER, .is_replaced = true, .exists = true,
 		    .is_destroyed = true },
 		  EARLIER_SAVE },

@@ -429,10 +429,10 @@ static void start_with_third_version(enum choice shared_keys)
 	CU_ASSERT_TRUE(rotate_master());
 	token.oldest = 2;
 	save_backup();
-	CU_ASSERT_TRUE(rotate_master() && file.is_waiting);
+	CU_ASSERT_TRUE(rotate_master());
 }
 
-static void further_rotation_waits_while_each_backup_needs_another_envelope(void)
+static void further_rotation_keeps_an_envelope_for_each_backup(void)
 {
 	for (enum choice shared_keys = CHOICE_OFF; shared_keys <= CHOICE_ON; shared_keys++) {
 		start_with_third_version(shared_keys);
@@ -442,12 +442,13 @@ static void further_rotation_waits_while_each_backup_needs_another_envelope(void
 		start_with_third_version(shared_keys);
 		lose_latest_backup();
 		restore_backup();
-		CU_ASSERT_TRUE(restart_server());
 
-		start_with_third_version(shared_keys);
-		save_backup();
-		CU_ASSERT_TRUE(refresh_file());
-		CHECK_EQUAL(version_id_number(&file.stored.id), 3);
+		struct key_id first = make_master_id(1);
+		char aside[sizeof "keys..earlier" + sizeof(struct key_id_text)];
+		snprintf(aside, sizeof aside, "keys.%s.earlier", key_id_format(&first).text);
+		copy_file(aside, "keys.earlier");
+		CHECK_EQUAL(unlink(get_path(aside).text), 0);
+		CU_ASSERT_TRUE(restart_server());
 	}
 }
 
@@ -720,7 +721,7 @@ TESTS_WITH("key_file", make_folder, remove_folder, SAY(keys_are_derived_as_the_m
            SAY(backup_program_writes_nothing), SAY(new_keys_wait_for_two_backups_of_their_master),
            SAY(earlier_envelope_stays_until_its_master_is_destroyed),
            SAY(server_starts_after_the_loss_of_the_latest_backup),
-           SAY(further_rotation_waits_while_each_backup_needs_another_envelope),
+           SAY(further_rotation_keeps_an_envelope_for_each_backup),
            SAY(shared_keys_survive_a_lost_backup_between_two_rotations),
            SAY(cluster_without_any_backup_is_not_waited_for),
            SAY(unknown_state_of_backups_is_reported),

@@ -17,6 +17,7 @@ struct rewrapping {
 	struct unwrapped old;
 	char *new_text; /* NULL: the file is current */
 	struct key_version newest;
+	struct key_id earlier_id; /* of the version that wraps FILE.earlier */
 	struct earlier_facts facts;
 	bool is_earlier_foreign;   /* the name is taken by something that is no wrapped file */
 	bool is_earlier_different; /* it may hold a secret that the file does not */
@@ -61,6 +62,7 @@ static enum err examine_earlier(struct rewrapping *job, struct complaint *compla
 	enum err err = locked_file_read(&job->file, job->earlier_name, &text, complaint);
 	job->facts.exists = err == ERR_OK &&
 	                    wrap_parse(text.data, text.size, &earlier, complaint) == ERR_OK;
+	job->earlier_id = earlier.id;
 	job->is_earlier_foreign = err != ERR_NOT_FOUND && !job->facts.exists;
 	err = job->facts.exists
 	              ? wrap_decrypt(job->session, job->key_name, &earlier, &result, complaint)
@@ -110,21 +112,30 @@ static enum err save_earlier(struct rewrapping *job, struct complaint *complaint
 	return err;
 }
 
+static enum err set_earlier_aside(const struct rewrapping *job, struct complaint *complaint)
+{
+	const struct locked_file *file = &job->file;
+	struct path name = path_format("%s.%s" EARLIER_SUFFIX, file->name,
+	                               key_id_format(&job->earlier_id).text);
+
+	if (renameat(file->folder, job->earlier_name, file->folder, name.text) != 0)
+		return complain(complaint, ERR_IO, "%s cannot be renamed: %s", job->earlier_name,
+		                strerror(errno));
+
+	fprintf(stderr, "craton: keep %s/%s too, until two backups have the newest version\n",
+	        file->folder_path, name.text);
+	return locked_file_sync(file, complaint);
+}
+
 /* The folder is synced first: an earlier run may have been killed just after it had renamed a file.
  */
 static enum err write_files(struct rewrapping *job, struct complaint *complaint)
 {
 	enum earlier_action action = master_plan_earlier(&job->facts);
-	if (action == EARLIER_WAIT)
-		return complain(
-			complaint, ERR_REFUSED,
-			"it is unchanged, because its version is not known to be in two "
-			"backups, and older ones open only %s; an administrator must save a "
-			"backup first",
-			job->earlier_name);
-
 	enum err err = locked_file_sync(&job->file, complaint);
-	if (err == ERR_OK && action == EARLIER_SAVE)
+	if (err == ERR_OK && action == EARLIER_SET_ASIDE)
+		err = set_earlier_aside(job, complaint);
+	if (err == ERR_OK && (action == EARLIER_SAVE || action == EARLIER_SET_ASIDE))
 		err = save_earlier(job, complaint);
 	if (err == ERR_OK && job->new_text)
 		err = locked_file_write(&job->file, job->file.name,
