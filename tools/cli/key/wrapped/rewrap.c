@@ -118,13 +118,19 @@ static enum err set_earlier_aside(const struct rewrapping *job, struct complaint
 	struct path name = path_format("%s.%s" EARLIER_SUFFIX, file->name,
 	                               key_id_format(&job->earlier_id).text);
 
-	if (renameat(file->folder, job->earlier_name, file->folder, name.text) != 0)
-		return complain(complaint, ERR_IO, "%s cannot be renamed: %s", job->earlier_name,
-		                strerror(errno));
+	struct buf text;
+	buf_init(&text, WRAPPED_TEXT_SIZE_MAX);
+	enum err err = locked_file_read(file, job->earlier_name, &text, complaint);
+	if (err == ERR_OK)
+		err = locked_file_write(file, name.text, (struct bytes){ text.data, text.size },
+		                        complaint);
+	buf_finish(&text);
 
-	fprintf(stderr, "craton: keep %s/%s too, until two backups have the newest version\n",
-	        file->folder_path, name.text);
-	return locked_file_sync(file, complaint);
+	if (err == ERR_OK)
+		fprintf(stderr,
+		        "craton: keep %s/%s too, until two backups have the newest version\n",
+		        file->folder_path, name.text);
+	return err;
 }
 
 /* The folder is synced first: an earlier run may have been killed just after it had renamed a file.
