@@ -17,7 +17,10 @@ struct rewrapping {
 	struct unwrapped old;
 	char *new_text; /* NULL: the file is current */
 	struct key_version newest;
-	struct key_id earlier_id; /* of the version that wraps FILE.earlier */
+
+	/* The id of the key version that wraps FILE.earlier. */
+	struct key_id earlier_id;
+
 	struct earlier_facts facts;
 	bool is_earlier_foreign;   /* the name is taken by something that is no wrapped file */
 	bool is_earlier_different; /* it may hold a secret that the file does not */
